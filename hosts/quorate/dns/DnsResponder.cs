@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using ARSoft.Tools.Net;
 using ARSoft.Tools.Net.Dns;
@@ -13,6 +14,15 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     public const int DatagramMax = 8192;
 
     private const int DatagramMin = 512, HeaderLength = 12, RecordLengthMin = 16;
+
+    /// <summary>The largest query, also over TCP. Responses advertise this size with EDNS.</summary>
+    private const int QueryMax = DatagramMax;
+
+    /// <summary>A question has a type and a class after its name. A record also has a TTL, and then the length of its data.</summary>
+    private const int QuestionFieldsLength = 4, RecordFieldsLength = 8;
+
+    private const int NameMax = 255, LabelMax = 63, PointerTag = 0xc0;
+    private const int AuthorityCountAt = 9, AdditionalCountAt = 11;   // the low bytes
 
     /// <summary>The last offset to which a compressed name can point.</summary>
     private const int PointerMax = 0x3fff;
@@ -55,15 +65,14 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     /// <summary>Returns a query with one question; null for all other bytes.</summary>
     private static DnsMessage? Parse(byte[] bytes)
     {
-        // The library reserves memory for as many records as the header announces.
-        if (bytes is not [_, _, _, _, 0, 1, 0, 0, 0, <= 1, 0, <= 2, ..])
+        if (bytes.Length > QueryMax || bytes is not [_, _, _, _, 0, 1, 0, 0, 0, <= 1, 0, <= 2, ..])
             return null;
         try
         {
             // The name is sent back, and the library cannot write all that it reads: long labels, and bytes beyond ASCII.
-            var query = DnsMessage.Parse(bytes);
+            var query = DnsMessage.Parse(WithoutRecordData(bytes));
             var labels = query.Questions[0].Name.Labels;
-            var isTooLong = labels.Sum(static label => label.Length + 1) >= 255 || labels.Any(static label => label.Length >= 64);
+            var isTooLong = labels.Sum(static label => label.Length + 1) >= NameMax || labels.Any(static label => label.Length > LabelMax);
             if (isTooLong)
                 return null;
             var name = bytes.AsSpan(HeaderLength, bytes.AsSpan(HeaderLength).IndexOf((byte)0));
@@ -73,6 +82,44 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         {
             return null;   // The library has no exception of its own for malformed messages.
         }
+    }
+
+    /// <summary>Returns all that a response depends on: the header, the question, and an OPT record without its options.</summary>
+    /// <remarks>The library expands each compressed name in a record, so a few kilobytes of pointers would cost it a second.</remarks>
+    private static byte[] WithoutRecordData(ReadOnlySpan<byte> query)
+    {
+        var questionEnd = EndOfName(query, HeaderLength) + QuestionFieldsLength;
+        byte[] options = [];
+        var at = questionEnd;
+        for (var left = query[AuthorityCountAt] + query[AdditionalCountAt]; left > 0; left--)
+        {
+            var record = query[EndOfName(query, at)..];
+            var fields = record[..RecordFieldsLength];
+            var dataLength = BinaryPrimitives.ReadUInt16BigEndian(record[RecordFieldsLength..]);
+            var rest = record[(RecordFieldsLength + sizeof(ushort) + dataLength)..];
+            if ((RecordType)BinaryPrimitives.ReadUInt16BigEndian(fields) == RecordType.Opt)
+                options = [0, .. fields, 0, 0];   // the root name, and no data
+            at = query.Length - rest.Length;
+        }
+        byte[] kept = [.. query[..questionEnd], .. options];
+        kept[AuthorityCountAt] = 0;
+        kept[AdditionalCountAt] = options is [] ? (byte)0 : (byte)1;
+        return kept;
+    }
+
+    /// <summary>Returns the offset after a name, without following its pointer.</summary>
+    private static int EndOfName(ReadOnlySpan<byte> query, int start)
+    {
+        for (var at = start; at - start < NameMax; at += query[at] + 1)
+        {
+            if (query[at] == 0)
+                return at + 1;
+            if (query[at] >= PointerTag)
+                return at + 2;
+            if (query[at] > LabelMax)
+                break;
+        }
+        throw new FormatException("A name or a label is too long.");
     }
 
     private async Task<ReturnCode> Answer(DnsQuestion question, DnsMessage response)

@@ -116,6 +116,37 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task Queries_with_EDNS_options_are_answered_and_only_their_size_is_limited()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Register("orders", "http://10.0.0.7:80");
+        using var dns = Start();
+        await Becomes("10.0.0.7", "orders.service.quorate", "A");
+        string[] options = ["+tcp", "+cookie", "+nsid", "+subnet=10.1.0.0/16", "+padding=512"];
+        Assert.Equal("10.0.0.7", await Dig(["orders.service.quorate", "A", .. options]));
+        Assert.Equal("BADVERS", await Dig("orders.service.quorate", "A", "+edns=1", "+noednsnegotiation"));
+
+        const int NoError = 0, FormatError = 1, Opt = 41, Hip = 55;
+        byte[] question = [6, .. "orders"u8, 7, .. "service"u8, 7, .. "quorate"u8, 0, 0, 1, 0, 1];
+        Assert.Equal(NoError, await CodeOf(Opt, [0, 12, .. WithLength(new byte[8000])]));   // padding
+        Assert.Equal(FormatError, await CodeOf(Opt, [0, 12, .. WithLength(new byte[8200])]));
+        // These pointers lead beyond the message, so they would be an error if the names in the record were expanded.
+        Assert.Equal(NoError, await CodeOf(Hip, [0, 0, 0, 0, .. Enumerable.Repeat((byte)0xff, 8000)]));
+
+        async Task<int> CodeOf(byte type, byte[] data)
+        {
+            byte[] query = [0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1, .. question, 0, 0, type, 16, 0, 0, 0, 0, 0, .. WithLength(data)];
+            using var connection = new TcpClient("127.0.0.1", _port);
+            await connection.GetStream().WriteAsync(WithLength(query), cancel);
+            var start = new byte[6];
+            await connection.GetStream().ReadExactlyAsync(start, cancel);
+            return start[^1] & 0xf;
+        }
+
+        static byte[] WithLength(byte[] bytes) => [(byte)(bytes.Length >> 8), (byte)bytes.Length, .. bytes];
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task Without_a_majority_services_are_answered_also_after_a_restart_and_leaders_are_not()
     {
         var cancel = TestContext.Current.CancellationToken;
