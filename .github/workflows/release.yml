@@ -31,7 +31,7 @@ jobs:
           name: checksums
           path: artifacts/SHA256SUMS
 
-  # Only this job may write, and it runs no code of the repository.
+  # Only this job may write, and it runs neither code of the repository nor third-party actions.
   draft:
     needs: build
     runs-on: ubuntu-latest
@@ -50,7 +50,7 @@ jobs:
         with:
           subject-path: "*.deb, quorate-*-linux-*.tar.gz"
           sbom-path: quorate.cdx.json
-      - uses: softprops/action-gh-release@v2
-        with:
-          draft: true
-          files: "*"
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes "" -- *
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}   # there is no checkout

@@ -16,10 +16,15 @@ public sealed partial class WorkflowTests
     }
 
     [Fact]
-    public void Each_command_is_dotnet_or_a_script_of_the_repository() => Assert.All(
+    public void Each_command_is_dotnet_or_a_script_of_the_repository_or_drafts_the_release() => Assert.All(
         Workflows.SelectMany(static file => Command().Matches(File.ReadAllText(file))),
         static command => Assert.True(File.Exists(Path.Combine(DotnetCommand.Root, command.Groups[1].Value)), command.Value));
 
-    [GeneratedRegex(@"\brun: (?!dotnet )(\S+)")]
+    /// <summary>The owner of an action can move its tag, and would then be able to sign and publish releases.</summary>
+    [Fact]
+    public void The_release_workflow_names_no_third_party_action() => Assert.DoesNotMatch(
+        @"uses: (?!actions/|\./)", File.ReadAllText(Path.Combine(DotnetCommand.Root, ".github", "workflows", "release.yml")));
+
+    [GeneratedRegex(@"\brun: (?!dotnet |gh release create )(\S+)")]
     private static partial Regex Command();
 }
