@@ -6,6 +6,7 @@ import os
 import platform
 import re
 import resource
+import secrets
 import shutil
 import signal
 import socket
@@ -285,8 +286,12 @@ class ZooCfgProduct(Product):
 
 
 class Quorate(ZooCfgProduct):
-    def __init__(self, binary, name='Quorate'):
+    def __init__(self, binary, name='Quorate', has_secret=False):
         self.name, self.command = name, [binary.resolve(), 'serve']
+        self.own_lines = [f'quorate.peerSecret={secrets.token_hex()}'] if has_secret else []
+
+    def members(self, folder, port, size, lines=(), addresses=None):
+        return super().members(folder, port, size, [*lines, *self.own_lines], addresses)
 
     def write_snapshot(self, member):
         """Asks for the snapshot of a backup, as quorate snapshot does, and waits for its end. Nothing is copied."""

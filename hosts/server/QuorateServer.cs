@@ -93,7 +93,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
         FileDescriptors.RaiseLimit();
         FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
-        if (options.ScreensCertificates && (options.Tls ?? options.Peers?.Tls) is not null)
+        var peersUseTls = options.Peers is { Tls: not null } or { Secret: not null } or { SecretFile: not null };
+        if (options.ScreensCertificates && (options.Tls is not null || peersUseTls))
             ChainScreen.Install();
         var settings = options.Settings with { TracksReadiness = options.Http is not null };
         string[] hosts = [.. settings.Ensemble.Select(static it => PeerAddress.TryParse(it.PeerAddress, out var peer) ? peer.Host : "")];

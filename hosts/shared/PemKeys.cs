@@ -17,6 +17,12 @@ internal static class PemKeys
         var loaded = password is null
             ? X509Certificate2.CreateFromPem(certificates, key)
             : X509Certificate2.CreateFromEncryptedPem(certificates, key, password);
+        return MakeUsable(loaded);
+    }
+
+    /// <summary>Returns a certificate whose key TLS can use. It takes the place of the given one, which may be disposed.</summary>
+    public static X509Certificate2 MakeUsable(X509Certificate2 loaded)
+    {
         if (!OperatingSystem.IsWindows())
             return loaded;
 

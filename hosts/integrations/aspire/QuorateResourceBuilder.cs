@@ -77,7 +77,9 @@ public static class QuorateResourceBuilder
     {
         var folder = context.ExecutionContext.Services.GetRequiredKeyedService<EnsembleFolder>(ensemble.Name);
         context.EnvironmentVariables["QUORATE_DATA_DIR"] = folder.CreateDataDir(ownIndex + 1);
-        context.EnvironmentVariables["QUORATE_PEER_SECRET_FILE"] = folder.SecretFile;
+        // A secret needs TLS, which is tested only on Linux. The members listen only on loopback.
+        if (OperatingSystem.IsLinux())
+            context.EnvironmentVariables["QUORATE_PEER_SECRET_FILE"] = folder.SecretFile;
         foreach (var (index, member) in ensemble.Members.Index())
         {
             var peer = member.GetEndpoint(PeerEndpoint).Property(EndpointProperty.Port);

@@ -76,15 +76,23 @@ internal static class Ensemble
             throw new StartRefusedException($"--port {first} is not allowed: expected 1 to {65_535 - ElectionPorts - MembersMax}.");
         var servers = string.Concat(Enumerable.Range(0, wanted).Select(i =>
             $"server.{i + 1}=127.0.0.1:{first + PeerPorts + i}:{first + ElectionPorts + i};127.0.0.1:{first + i}\n"));
-        var secretFile = Path.Combine(Path.GetFullPath(folder), SecretName);
         FileSync.CreateFolder(Path.GetFullPath(folder));
-        FileSync.WriteText(secretFile, Convert.ToBase64String(RandomNumberGenerator.GetBytes(SecretBytes)) + "\n");
+        // A secret needs TLS, which is tested only on Linux. The members listen only on loopback.
+        var secretFile = OperatingSystem.IsLinux() ? WriteSecret(folder) : null;
         for (byte id = 1; id <= wanted; id++)
         {
             found.Add(LocalMember.At(folder, id));
             found[^1].Write(servers, secretFile);
         }
         return found;
+    }
+
+    /// <summary>Generates the secret of the members, and returns its file.</summary>
+    private static string WriteSecret(string folder)
+    {
+        var file = Path.Combine(Path.GetFullPath(folder), SecretName);
+        FileSync.WriteText(file, Convert.ToBase64String(RandomNumberGenerator.GetBytes(SecretBytes)) + "\n");
+        return file;
     }
 
     /// <summary>Returns the first port from the default on at which enough ports are free for clients and for members.</summary>

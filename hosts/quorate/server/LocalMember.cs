@@ -59,17 +59,17 @@ internal sealed class LocalMember(byte id, string folder)
 
     /// <summary>Writes the configuration of the member.</summary>
     /// <param name="servers">The server lines of all members.</param>
-    /// <param name="secretFile">The file with the secret that all members share.</param>
-    public void Write(string servers, string secretFile)
+    /// <param name="secretFile">The file with the secret that all members share; null for none.</param>
+    public void Write(string servers, string? secretFile)
     {
         var data = Path.Combine(folder, "data");
         PrivateFiles.RefuseLink(folder);
         PrivateFiles.RefuseLink(data);
         FileSync.CreateFolder(data);
         FileSync.WriteText(Path.Combine(data, "myid"), $"{id}\n");
+        var secret = secretFile is null ? "" : $"quorate.peerSecretFile={PropertiesFile.Quote(secretFile)}\n";
         FileSync.WriteText(Config, $"# Member {id} of an experimental cluster, created by quorate ensemble.\ntickTime=2000\n"
-            + $"dataDir={PropertiesFile.Quote(data)}\n4lw.commands.whitelist=*\nquorate.peerSecretFile={PropertiesFile.Quote(secretFile)}\n"
-            + $"{servers}");
+            + $"dataDir={PropertiesFile.Quote(data)}\n4lw.commands.whitelist=*\n{secret}{servers}");
     }
 
     public string ClientPort()

@@ -229,7 +229,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (!Accepts(present, coming) || !Accepts(coming, present))
             return present.HasSecret == coming.HasSecret ? "it has a different secret" : "only one side has a secret";
         if (others.Any(WouldLoseLink))
-            return "only one side uses TLS, because a portUnification step was skipped";
+            return "only one side uses TLS with a key store, because a portUnification step was skipped";
         if (after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } fault)
             return $"the certificate in {after.Tls.KeyStore} {fault}";
         return null;

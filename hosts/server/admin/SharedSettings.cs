@@ -80,7 +80,7 @@ internal static class SharedSettings
         return all.ToDictionary(static it => it.Key, static it => Text(it.Value));
     }
 
-    /// <summary>Whether each of two members accepts the other's kind of connection: with TLS or without.</summary>
+    /// <summary>Whether each of two members accepts the other's kind of connection: with sslQuorum or without.</summary>
     public static bool Connects(ServerOptions options, Dictionary<string, string> other)
     {
         var own = Of(options, [], []);

@@ -247,7 +247,7 @@ internal static class ConfigKeys
         .. TlsKeys("ssl.quorum.", "members", static d => d.Ensemble.Tls),
         new("ssl.quorum.hostnameVerification", "true: a member's certificate must match the host in its server line (true)",
             static (d, v) => d.Ensemble.VerifyHostNames = v.Boolean()),
-        new("portUnification", "true: the peer port accepts members with and without TLS, while you change sslQuorum (false)",
+        new("portUnification", "true: the peer port accepts members with and without sslQuorum, while you change that key (false)",
             static (d, v) => d.Ensemble.Tls.UnifiesPort = v.Boolean()),
     ];
 

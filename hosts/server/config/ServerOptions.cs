@@ -43,7 +43,7 @@ public sealed record ServerOptions
 
     /// <summary>
     /// Gets or initializes a value indicating whether to abort a TLS handshake early if the remote certificate's signatures do not chain to
-    /// the trust store.
+    /// the trust store, or if a caller on a peer port with a secret presents a certificate that no member would generate.
     /// </summary>
     /// <remarks>
     /// Without this check, a forged certificate can take seconds to process. The check requires Linux with OpenSSL 3, and adds a callback

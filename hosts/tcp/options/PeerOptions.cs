@@ -18,6 +18,7 @@ public sealed record PeerOptions
     /// Gets or initializes the secret shared by all members (quorate.peerSecret), or <see langword="null"/> for none. During rotation,
     /// specify one secret per line: all are accepted, and this member uses the first.
     /// </summary>
+    /// <remarks>Without <see cref="Tls"/>, members with a secret encrypt their connections with certificates that they generate.</remarks>
     public string? Secret { get; init; }
 
     /// <summary>
@@ -27,11 +28,12 @@ public sealed record PeerOptions
     public string? SecretFile { get; init; }
 
     /// <summary>
-    /// Gets or initializes the TLS options for peer connections (sslQuorum), or <see langword="null"/> for no encryption.
+    /// Gets or initializes the TLS options for peer connections (sslQuorum), or <see langword="null"/> for none. Connections are not
+    /// encrypted if there is no <see cref="Secret"/> either.
     /// </summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>Whether this member connects without TLS, and uses <see cref="Tls"/> only for members that connect with it.</summary>
+    /// <summary>Whether this member uses <see cref="Tls"/> only for members that connect with it, and never to connect.</summary>
     internal bool DialsPlain { get; init; }
 
     /// <summary>Reads myid again, and returns whether a restart would find the same id; null if the application sets the id.</summary>

@@ -9,6 +9,8 @@ internal enum HandshakeRecordKind : byte
     Proof = 2,
     /// <summary>The link is refused; the fault says why.</summary>
     Refusal = 3,
+    /// <summary>The initiator's TLS handshake follows, and all further records are sent inside TLS.</summary>
+    StartTls = 4,
 }
 
 /// <summary>A record of the handshake between two members, which precedes all frames.</summary>
@@ -25,7 +27,7 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
     public const int PrefixLength = 8;
 
     private const int VersionAt = 6, KindAt = 8, FaultAt = 9, FromAt = 10, ToAt = 11, FlagsAt = 12, RunAt = 16, PayloadAt = 32;
-    private const ushort Version = 5;
+    private const ushort Version = 6;
     private const byte HasSecretFlag = 1;
 
     private readonly ReadOnlySpan<byte> _bytes = bytes;
@@ -59,6 +61,8 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
 
     public static byte[] Hello(LocalPeer self, ServerId to, ReadOnlySpan<byte> nonce) =>
         Write(HandshakeRecordKind.Hello, PeerFault.None, self, to, nonce);
+
+    public static byte[] StartTls(LocalPeer self, ServerId to) => Write(HandshakeRecordKind.StartTls, PeerFault.None, self, to, []);
 
     public static byte[] Proof(LocalPeer self, ServerId to, ReadOnlySpan<byte> proof) =>
         Write(HandshakeRecordKind.Proof, PeerFault.None, self, to, proof);

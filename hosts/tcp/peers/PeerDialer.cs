@@ -113,13 +113,24 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         // The name or TLS may have taken so long that the member has connected to this one.
         if (!slot.LinkEnded.IsCompleted)
             return null;
-        var greeting = new PeerHandshake(services.Self, transport);
-        var fault = await greeting.Initiate(slot.Id);
-        if (fault != PeerFault.None)
-            return Fail(greeting.FailureOf(fault, address), fault != PeerFault.Incomplete);
-        var (link, _) = await slot.Link(
-            greeting.ProcessId, () => Task.FromResult(services.Link(greeting, address.ToString(), plain, transport, tls)));
-        return link;
+        var pending = services.PendingOf(socket);
+        var greeting = services.HandshakeOn(transport, pending, isInitiator: true);
+        PeerSocket? link = null;
+        try
+        {
+            pending.TryEnter(room: null);   // strangers cannot take its room
+            var fault = await greeting.Initiate(slot.Id);
+            if (fault != PeerFault.None)
+                return Fail(greeting.FailureOf(fault, address), fault != PeerFault.Incomplete);
+            (link, _) = await slot.Link(greeting.ProcessId, () => Task.FromResult(services.Link(greeting, address.ToString(), plain, tls)));
+            return link;
+        }
+        finally
+        {
+            pending.Leave();
+            if (link is null)
+                greeting.Transport.Dispose();
+        }
     }
 
     private PeerSocket? Fail(LinkFailure failure, bool isRefusal)

@@ -3,24 +3,33 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The handshake on a new connection between two members: their ids, and the proof that both know the secret.</summary>
 /// <remarks>
 /// <para>
-/// The initiator sends a hello, the responder replies with its own. Then the initiator sends its proof, and the responder accepts by
-/// sending its own. A proof is the HMAC-SHA256, under the secret, of the sender's role and both hellos, each with a fresh nonce. So it is
-/// valid only for this connection, this pair and this direction. While the secret is being changed, the responder uses the one with which
-/// the initiator has proved itself. The initiator sends its proof first: anyone can connect to the responder,
-/// and must not get data for an offline attack on the secret. Without a secret the key is empty, and the proofs only show that both sides
-/// have the same hellos.
+/// The initiator sends a hello, and the responder replies with its own. If both have a secret, and the connection has no TLS yet, the
+/// initiator starts <see cref="SecretTls"/>. So a probe costs no TLS handshake, and members with different settings can tell each other
+/// why they do not link. Then the initiator sends its proof, and the responder accepts by sending its own.
 /// </para>
 /// <para>
-/// The secret authenticates members. It neither encrypts nor authenticates the frames that follow. If others can write into connections on
-/// your network, use TLS; the same handshake then runs inside it.
+/// A proof is the HMAC-SHA256, under the secret, of the sender's role, both hellos with their fresh nonces, and the hashes of both TLS
+/// certificates. So it is valid only for this connection, this pair and this direction. A relay that terminates TLS must present a
+/// certificate of its own, and then the proofs do not match. A member with a secret neither sends nor accepts a proof outside TLS.
+/// </para>
+/// <para>
+/// While the secret is being changed, the responder uses the one with which the initiator has proved itself. The initiator sends its proof
+/// first: anyone can connect to the responder, and must not get data for an offline attack on the secret. Without a secret the key is
+/// empty, and the proofs authenticate nobody.
 /// </para>
 /// </remarks>
-internal sealed class PeerHandshake(LocalPeer self, Transport transport)
+/// <param name="self">This member.</param>
+/// <param name="transport">The connection.</param>
+/// <param name="startTls">Runs the TLS handshake on it. Only a member with a secret needs that, and not for a probe.</param>
+internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Task<PeerTlsTransport>>? startTls = null)
 {
     private readonly byte[] _record = new byte[HandshakeRecord.Length];
     private readonly PeerSecrets _secrets = self.Secrets;
     private byte[] _secret = self.Secrets.Own;   // the responder changes to the one that the initiator has used
     private byte[] _initiatorHello = [], _responderHello = [];
+
+    /// <summary>The connection; inside TLS once that has started.</summary>
+    public Transport Transport { get; private set; } = transport;
 
     /// <summary>The id that the peer has sent; authenticated once the handshake has completed.</summary>
     public ServerId Peer { get; private set; }
@@ -36,17 +45,29 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
 
     private static ReadOnlySpan<byte> ResponderRole => "called"u8;
 
+    private PeerTlsTransport? Tls => Transport as PeerTlsTransport;
+
+    private bool NeedsTls => _secrets.HasSecret && Tls is null;
+
     /// <summary>Runs the handshake as the initiator. If no fault is returned, the link is established on both sides.</summary>
     public async Task<PeerFault> Initiate(ServerId expected)
     {
         var fault = await ExchangeHellos(expected);
         if (fault != PeerFault.None)
             return fault;
+        if (NeedsTls)
+        {
+            await Send(HandshakeRecord.StartTls(self, expected));
+            Transport = await startTls!();
+        }
         await Send(HandshakeRecord.Proof(self, expected, Prove(InitiatorRole)));
         fault = await Receive(HandshakeRecordKind.Proof);
         if (fault != PeerFault.None)
             return fault;
-        return IsProved(ResponderRole) ? PeerFault.None : PeerFault.SecretMismatch;
+        if (!IsProved(ResponderRole))
+            return PeerFault.SecretMismatch;
+        Tls?.EndHandshake();
+        return PeerFault.None;
     }
 
     /// <summary>Checks whether a member can be reached, without a link. It can be this member.</summary>
@@ -93,10 +114,26 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
             return await Refuse(PeerFault.WrongCertificate);
         _responderHello = HandshakeRecord.Hello(self, Peer, Nonce());
         await Send(_responderHello);
+        return await ReceiveInitiatorProof();
+    }
+
+    private async Task<PeerFault> ReceiveInitiatorProof()
+    {
+        PeerFault fault;
+        if (NeedsTls)
+        {
+            fault = await Receive(HandshakeRecordKind.StartTls);
+            if (fault != PeerFault.None)
+                return fault;
+            Transport = await startTls!();
+        }
         fault = await Receive(HandshakeRecordKind.Proof);
         if (fault != PeerFault.None)
             return fault;
-        return TrySelectProvedSecret() ? PeerFault.None : await Refuse(PeerFault.SecretMismatch);
+        if (!TrySelectProvedSecret())
+            return await Refuse(PeerFault.SecretMismatch);
+        Tls?.EndHandshake();
+        return PeerFault.None;
     }
 
     /// <summary>Describes a fault that the initiator has met at an address.</summary>
@@ -112,7 +149,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     public async Task<PeerFault> Refuse(PeerFault fault)
     {
         await Send(HandshakeRecord.Refusal(self, Peer, fault));
-        await transport.Shutdown();
+        await Transport.Shutdown();
         return fault;
     }
 
@@ -141,7 +178,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
 
     private byte[] Prove(ReadOnlySpan<byte> role)
     {
-        byte[] signed = [.. role, .. _initiatorHello, .. _responderHello];
+        byte[] signed = [.. role, .. _initiatorHello, .. _responderHello, .. Tls?.ChannelBinding ?? []];
         return HMACSHA256.HashData(_secret, signed);
     }
 
@@ -161,14 +198,15 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
 
     private static byte[] Nonce() => RandomNumberGenerator.GetBytes(HandshakeRecord.PayloadLength);
 
-    private Task Send(byte[] record) => transport.SendAll(record).AsTask();
+    private Task Send(byte[] record) => Transport.SendAll(record).AsTask();
 
     /// <summary>Receives a record of the expected kind. If the peer has refused, returns its fault.</summary>
+    /// <remarks>It reads no byte beyond the record, so nothing that was sent before TLS can count as sent inside it.</remarks>
     private async Task<PeerFault> Receive(HandshakeRecordKind expected)
     {
         for (var filled = 0; filled < HandshakeRecord.Length;)
         {
-            var received = await transport.Receive(_record.AsMemory(filled));
+            var received = await Transport.Receive(_record.AsMemory(filled));
             if (received == 0)
                 return PeerFault.Incomplete;
             filled += received;

@@ -24,7 +24,7 @@ internal sealed class PeerLinks : IDisposable
     private IReadOnlyList<EnsembleMember> _members = [];
     private bool _started, _disposed;
 
-    /// <summary>Reads the certificates.</summary>
+    /// <summary>Reads or generates the certificates.</summary>
     /// <exception cref="StartRefusedException">A certificate cannot be used. The message says what to change.</exception>
     public PeerLinks(
         PeerOptions options, Settings settings, Limits limits, int frameBytesMax, Mailbox<QueuedInput> mailbox, ILogger log)
@@ -33,15 +33,17 @@ internal sealed class PeerLinks : IDisposable
         var secrets = options.SecretFile is null ? null : PeerSecrets.Read(options.SecretFile);
         var tls = options.Tls is null ? null : new PeerTls(options.Tls, options.VerifyHostNames);
         Files = [.. new Reloadable?[] { secrets, tls?.Certificates }.OfType<Reloadable>()];
+        var self = new LocalPeer(settings.Id, options.Secret, secrets);
         _services = new(
-            new(settings.Id, options.Secret, secrets),
+            self,
             tls,
-            AcceptsRemote: options.Insecure || options.Secret is not null,
+            AcceptsRemote: options.Insecure || self.Secrets.HasSecret,
             limits, mailbox, frameBytesMax, options.UnsentBytesMax,
             silence > SilenceMin ? silence : SilenceMin,
             log, new RepeatedMessageFilter(RepeatedLineInterval))
         {
             SecretFile = secrets,
+            SecretTls = self.Secrets.HasSecret ? new() : null,
             DialsPlain = options.DialsPlain,
             AcceptsPlain = options.Tls is { UnifiesPort: true },
         };
@@ -52,7 +54,7 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The secrets and certificates that are read again when their files change.</summary>
     public IReadOnlyList<Reloadable> Files { get; }
 
-    /// <summary>The TLS of the links; null if they have none.</summary>
+    /// <summary>The TLS with certificates from files; null if there are none.</summary>
     public PeerTls? Tls => _services.Tls;
 
     /// <summary>The host at which other members reach this one; null if it is unknown.</summary>

@@ -59,10 +59,24 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
     {
         var socket = pending.Socket;
         services.Prepare(socket);
-        var isNear = PeerServices.IsLocal(socket);
         var usesTls = services.Tls is not null && (!services.AcceptsPlain || await BeginsWithTls(socket, plain));
         var (transport, tls) = usesTls ? await services.Tls!.Authenticate(pending, plain, host: null) : (plain, null);
-        var greeting = new PeerHandshake(services.Self, transport);
+        var greeting = services.HandshakeOn(transport, pending, isInitiator: false);
+        PeerSocket? link = null;
+        try
+        {
+            return link = await Respond(greeting, socket, plain, tls, place);
+        }
+        finally
+        {
+            if (link is null)
+                greeting.Transport.Dispose();   // a TLS session has native memory, which strangers must not pile up
+        }
+    }
+
+    private async Task<PeerSocket?> Respond(PeerHandshake greeting, Socket socket, Transport plain, TlsHandshake? tls, string place)
+    {
+        var isNear = PeerServices.IsLocal(socket);
         var fault = await greeting.Respond(
             id => tls is not null && slots(id).Addresses is [_, ..] listed && !services.Tls!.IsFor(tls.Certificate!, listed));
         if (fault == PeerFault.ProbeOnly)
@@ -91,7 +105,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         (var link, fault) = await slot.Link(greeting.ProcessId, async () =>
         {
             await greeting.Accept();
-            return services.Link(greeting, place, plain, transport, tls);
+            return services.Link(greeting, place, plain, tls);
         }, process => AddressCheck.Listens(slot, process, services));
         if (fault != PeerFault.None)
             Refuse(caller, $"{PeerFaults.Describe(await greeting.Refuse(fault))} (the connected one is at {slot.LinkedAddress})");

@@ -2,8 +2,8 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Services that all links of a server share.</summary>
 /// <param name="Self">The identity of this server.</param>
-/// <param name="Tls">The encryption of the links; null for none.</param>
-/// <param name="AcceptsRemote">Whether members on other machines are accepted without TLS; otherwise only those on this machine.</param>
+/// <param name="Tls">The TLS with certificates from files; null for none.</param>
+/// <param name="AcceptsRemote">Whether members on other machines are accepted without a trusted certificate.</param>
 /// <param name="Limits">The limits of the server.</param>
 /// <param name="Mailbox">The input queue of the kernel thread.</param>
 /// <param name="FrameBytesMax">The largest frame.</param>
@@ -33,10 +33,13 @@ internal sealed record PeerServices(
     /// <summary>The secrets if they come from a file.</summary>
     public Reloadable<PeerSecrets>? SecretFile { get; init; }
 
-    /// <summary>Whether this member connects without TLS, although it has <see cref="Tls"/>.</summary>
+    /// <summary>The TLS of the links that do not use <see cref="Tls"/>; null without a secret.</summary>
+    public SecretTls? SecretTls { get; init; }
+
+    /// <summary>Whether this member's connections begin with a plaintext hello, although it has <see cref="Tls"/>.</summary>
     public bool DialsPlain { get; init; }
 
-    /// <summary>Whether the peer port accepts connections without TLS.</summary>
+    /// <summary>Whether the peer port accepts connections that begin with a plaintext hello, although it has <see cref="Tls"/>.</summary>
     public bool AcceptsPlain { get; init; }
 
     /// <summary>Whether each caller must prove that it is a member. Otherwise a further address could let strangers in.</summary>
@@ -51,7 +54,7 @@ internal sealed record PeerServices(
     public Transport TransportOf(Socket socket) =>
         Mailbox.Poller is { } poller ? new PeerTransport(socket, poller) : new PlainTransport(socket);
 
-    /// <summary>Returns the transport of a connection to a member, after the TLS handshake if there is one.</summary>
+    /// <summary>Returns the transport of a connection to a member, after the handshake of <see cref="Tls"/> if there is one.</summary>
     public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, Transport plain, string host)
     {
         if (Tls is null || DialsPlain)
@@ -68,15 +71,19 @@ internal sealed record PeerServices(
         }
     }
 
+    /// <summary>Prepares the handshake of a link. The connection must be in the gate while the handshake runs.</summary>
+    public PeerHandshake HandshakeOn(Transport transport, PendingSocket pending, bool isInitiator) =>
+        new(Self, transport, () => SecretTls!.Start(pending, transport, isInitiator));
+
     /// <summary>Prepares a connection for the gate of the members.</summary>
     public PendingSocket PendingOf(Socket socket) =>
         new(_gate, socket, SocketListener.Unmapped(socket.RemoteEndPoint).Address, PeerOptions.HandshakeTimeout);
 
     /// <summary>Creates a link. It ends when the secret or the certificate with which it began is no longer accepted.</summary>
-    public PeerSocket Link(PeerHandshake greeting, string place, Transport plain, Transport transport, TlsHandshake? tls)
+    public PeerSocket Link(PeerHandshake greeting, string place, Transport plain, TlsHandshake? tls)
     {
         (plain as PeerTransport)?.MoveToPoller();
-        var link = new PeerSocket(greeting.Peer, greeting.ProcessId, place, transport, this);
+        var link = new PeerSocket(greeting.Peer, greeting.ProcessId, place, greeting.Transport, this);
         tls?.Recheck(() => !link.Ended.IsCompleted, link.Abort);
         _ = SecretFile?.Recheck(
             () => !link.Ended.IsCompleted,

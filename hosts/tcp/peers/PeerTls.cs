@@ -1,12 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>TLS between members. Both sides present a certificate from the trusted authority.</summary>
+/// <summary>TLS between members with sslQuorum. Both sides present a certificate from the trusted authority.</summary>
 internal sealed class PeerTls
 {
     private static readonly TimeSpan RevocationInterval = TimeSpan.FromSeconds(15);
-
-    /// <summary>In the thread pool, a large frame for a member would wait behind the replies to all clients with TLS.</summary>
-    private static readonly WorkerThreads Senders = new("quorate links", Environment.ProcessorCount);
 
     private readonly CachedLookup<string> _revocation;
     private readonly TlsOptions _options;
@@ -83,7 +80,10 @@ internal sealed class PeerTls
                 throw handshake.Refuse($"its certificate {handshake.Certificate!.Subject} does not match the host in its "
                     + "server line (ssl.quorum.hostnameVerification)");
             await handshake.Complete(client: null, PeerOptions.HandshakeTimeout, pending.Dismissed);
-            return (new TlsTransport(pending.Socket, stream, Senders), handshake);
+            var ownHash = PeerTlsTransport.HashOf(handshake.OwnCertificate);
+            var otherHash = PeerTlsTransport.HashOf(handshake.Certificate!);
+            PeerTlsTransport transport = host is null ? new(below, stream, otherHash, ownHash) : new(below, stream, ownHash, otherHash);
+            return (transport, handshake);
         }
         catch (Exception e) when (e is AuthenticationException or CryptographicException || Transport.IsEnd(e))
         {

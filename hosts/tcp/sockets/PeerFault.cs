@@ -9,7 +9,7 @@ internal enum PeerFault : byte
     Incomplete = 1,
     /// <summary>The peer uses another protocol.</summary>
     UnknownProtocol = 2,
-    /// <summary>The peer uses TLS, but this side does not.</summary>
+    /// <summary>The peer has sslQuorum, but this side does not.</summary>
     UnexpectedTls = 3,
     /// <summary>The peer uses another version of the protocol.</summary>
     VersionMismatch = 4,
@@ -19,7 +19,7 @@ internal enum PeerFault : byte
     DuplicateId = 6,
     /// <summary>Only one of the two has a secret.</summary>
     SecretMissing = 8,
-    /// <summary>The secrets differ.</summary>
+    /// <summary>The secrets differ, or a relay terminates TLS.</summary>
     SecretMismatch = 9,
     /// <summary>The peer is on another machine and cannot be authenticated.</summary>
     NotAuthenticated = 10,
@@ -115,12 +115,13 @@ internal static class PeerFaults
     {
         PeerFault.Incomplete => "the connection was closed during the handshake",
         PeerFault.UnknownProtocol => "the other side does not use Quorate's peer protocol",
-        PeerFault.UnexpectedTls => "only one side uses TLS: sslQuorum must be the same on all members, unless portUnification=true",
+        PeerFault.UnexpectedTls =>
+            "only one side uses TLS with a key store: sslQuorum must be the same on all members, unless portUnification=true",
         PeerFault.VersionMismatch => "the members use different versions of the peer protocol",
         PeerFault.WrongMember => "a different member was expected at this address: compare the server lines with the myid files",
         PeerFault.DuplicateId => "both members have the same id: compare the server lines with the myid files",
         PeerFault.SecretMissing => "only one of the members has a quorate.peerSecret",
-        PeerFault.SecretMismatch => "the members have different values of quorate.peerSecret",
+        PeerFault.SecretMismatch => "the members have different values of quorate.peerSecret, or their connection is intercepted",
         PeerFault.NotAuthenticated =>
             "the members are on different machines and cannot authenticate: set quorate.peerSecretFile or sslQuorum=true on "
             + "all members, or quorate.peerInsecure=true on a network that only members can reach",

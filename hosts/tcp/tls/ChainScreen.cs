@@ -1,16 +1,17 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Ends a handshake unless signatures lead from a trusted certificate to that of the other side. Needs OpenSSL 3.</summary>
+/// <summary>Ends a handshake before a chain is built for a certificate that could be expensive. Needs OpenSSL 3.</summary>
 /// <remarks>
 /// OpenSSL and .NET build a chain upwards, with the keys and extensions of a stranger: one made-up certificate can cost seconds, under a
-/// lock that all handshakes need. This screen uses only keys that are already trusted. It accepts nothing; the usual checks follow it.
+/// lock that all handshakes need. A screen uses only keys that are already trusted. It accepts nothing; the usual checks follow it.
 /// </remarks>
-/// <param name="trusted">The trust store.</param>
-/// <param name="refuse">Gets the subject of a refused certificate, and whether its chain is too long.</param>
-internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Action<X500DistinguishedName, bool> refuse)
+internal sealed partial class ChainScreen
 {
     /// <summary>The number of certificates that a side may send, as in Java.</summary>
     public const int LengthMax = 10;
+
+    /// <summary>A generated certificate has about 300 bytes.</summary>
+    private const int GeneratedBytesMax = 512;
 
     private const string Crypto = "libcrypto.so.3", Ssl = "libssl.so.3";
     private const int SslContexts = 1, VerifyPeer = 1, UnknownIssuer = 20, AddMode = 33, ReleaseIdleBuffers = 0x10;
@@ -19,7 +20,28 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
 
     private static readonly Lazy<bool> Installation = new(RegisterWithOpenSsl);
 
+    private readonly Predicate<nint> _passes;   // gets the stack of certificates that the other side has sent
+
+    private ChainScreen(Predicate<nint> passes) => _passes = passes;
+
     public static bool IsInstalled => Installation is { IsValueCreated: true, Value: true };
+
+    /// <summary>Creates a screen that requires signatures that lead from a trusted certificate to that of the other side.</summary>
+    /// <param name="trusted">The trust store.</param>
+    /// <param name="refuse">Gets the subject of a refused certificate, and whether its chain is too long.</param>
+    public static ChainScreen ForTrustStore(X509Certificate2Collection trusted, Action<X500DistinguishedName, bool> refuse) =>
+        new(stack => IsSignedByTrusted(stack, trusted, refuse));
+
+    /// <summary>Creates a screen that requires a single small certificate without extensions, and with a key on a given curve.</summary>
+    /// <param name="model">A certificate with a key on that curve.</param>
+    /// <param name="refuse">Called if the other side is refused.</param>
+    public static ChainScreen ForGenerated(X509Certificate2 model, Action refuse) => new(stack =>
+    {
+        if (IsLikeGenerated(stack, model))
+            return true;
+        refuse();
+        return false;
+    });
 
     /// <summary>Prepares the screen for the certificates that are first used after this call. That affects the whole process.</summary>
     /// <returns>False if the system has no OpenSSL 3.</returns>
@@ -56,7 +78,7 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
         _ = SSL_set_num_tickets(connection, 0);
         try
         {
-            if (screen.Passes(X509_STORE_CTX_get0_untrusted(check)))
+            if (screen._passes(X509_STORE_CTX_get0_untrusted(check)))
                 return 1;
         }
         catch (Exception)
@@ -73,8 +95,19 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
         return 0;
     }
 
-    /// <summary>Checks the stack of certificates that the other side has sent, and removes those that no trusted one leads to.</summary>
-    private unsafe bool Passes(nint stack)
+    private static bool IsLikeGenerated(nint stack, X509Certificate2 model)
+    {
+        if (OPENSSL_sk_num(stack) != 1)
+            return false;
+        var certificate = OPENSSL_sk_value(stack, 0);
+        if (i2d_X509(certificate, 0) > GeneratedBytesMax || X509_get_ext_count(certificate) != 0)
+            return false;
+        var key = X509_get0_pubkey(certificate);   // null if it is malformed
+        return key != 0 && EVP_PKEY_parameters_eq(X509_get0_pubkey(model.Handle), key) == 1;
+    }
+
+    /// <summary>Checks a stack of certificates, and removes those that no trusted one leads to.</summary>
+    private static unsafe bool IsSignedByTrusted(nint stack, X509Certificate2Collection trusted, Action<X500DistinguishedName, bool> refuse)
     {
         var count = OPENSSL_sk_num(stack);
         var own = OPENSSL_sk_value(stack, 0);
@@ -122,12 +155,15 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
     [LibraryImport(Ssl)] private static partial void SSL_set_verify(nint connection, int mode, nint callback);
     [LibraryImport(Crypto)] private static partial void ERR_clear_error();
     [LibraryImport(Crypto)] private static partial int EVP_PKEY_eq(nint one, nint other);
+    [LibraryImport(Crypto)] private static partial int EVP_PKEY_parameters_eq(nint one, nint other);
+    [LibraryImport(Crypto)] private static partial int i2d_X509(nint certificate, nint output);
     [LibraryImport(Crypto)] private static partial int OPENSSL_sk_num(nint stack);
     [LibraryImport(Crypto)] private static partial nint OPENSSL_sk_value(nint stack, int index);
     [LibraryImport(Crypto)] private static partial nint OPENSSL_sk_delete_ptr(nint stack, nint element);
     [LibraryImport(Crypto)] private static partial int X509_check_ca(nint certificate);
     [LibraryImport(Crypto)] private static partial void X509_free(nint certificate);
     [LibraryImport(Crypto)] private static partial nint X509_get0_pubkey(nint certificate);
+    [LibraryImport(Crypto)] private static partial int X509_get_ext_count(nint certificate);
     [LibraryImport(Crypto)] private static partial nint X509_get_issuer_name(nint certificate);
     [LibraryImport(Crypto)] private static partial nint X509_get_subject_name(nint certificate);
     [LibraryImport(Crypto)] private static partial int X509_verify(nint certificate, nint key);

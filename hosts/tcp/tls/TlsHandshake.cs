@@ -24,10 +24,12 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     /// <summary>The certificate of the other side; null if it has none.</summary>
     public X509Certificate2? Certificate => _chain.FirstOrDefault();
 
+    /// <summary>The certificate that this side presents.</summary>
+    public X509Certificate2 OwnCertificate => _certificates.Leaf;
+
     /// <summary>Runs the handshake behind a <see cref="ChainScreen"/>.</summary>
-    public Task Run(Func<Task> authenticate) => new ChainScreen(_certificates.Policy.CustomTrustStore, (subject, isTooLong) => Refusal =
-        About(isTooLong ? $"is in a chain of more than {ChainScreen.LengthMax} certificates" : _certificates.Untrusted, subject))
-        .Run(authenticate);
+    public Task Run(Func<Task> authenticate) =>
+        ChainScreen.ForTrustStore(_certificates.Policy.CustomTrustStore, RefuseChain).Run(authenticate);
 
     /// <summary>Returns the options of the accepting side. Called when the client's first message has arrived.</summary>
     public SslServerAuthenticationOptions AuthenticationOptions()
@@ -111,6 +113,9 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         _certificates.RecordTrusted(_chain);
         return FindRevoked(AgeForExisting, TimeSpan.FromSeconds(1), isDoubtEnough: false, CancellationToken.None);
     }
+
+    private void RefuseChain(X500DistinguishedName subject, bool isTooLong) =>
+        Refusal = About(isTooLong ? $"is in a chain of more than {ChainScreen.LengthMax} certificates" : _certificates.Untrusted, subject);
 
     private bool Accept(X509Certificate? certificate, X509Chain? chain)
     {

@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="socket">The connection.</param>
 /// <param name="stream">The session.</param>
 /// <param name="senders">The threads that encrypt large sends; null for the thread pool.</param>
-internal sealed class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
+internal class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
 {
     /// <summary>The bytes whose encryption costs less than handing them to another thread.</summary>
     private const int InlineBytesMax = 4 << 10;

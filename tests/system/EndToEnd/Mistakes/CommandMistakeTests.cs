@@ -195,7 +195,9 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         _operator[4].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
-        await _operator.IsNotAdded(at: 1, _operator[4].Line, "different values of quorate.peerSecret. Give all members the same secret");
+        await _operator.IsNotAdded(
+            at: 1, _operator[4].Line,
+            "different values of quorate.peerSecret, or their connection is intercepted. Give all members the same secret");
         await _operator.Recovers(at: 4, "same secret", "add");
     }
 

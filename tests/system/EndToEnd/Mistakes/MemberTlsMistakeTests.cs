@@ -202,7 +202,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
+    /// <summary>Configures a step of the guide "From a secret to certificates", without a restart.</summary>
     private static void SetStep(MemberMachine machine, int step)
     {
         machine.ChecksRestart = true;

@@ -32,6 +32,19 @@ public sealed class EmbeddedServerTests
         });
     }
 
+    [Fact]
+    public async Task The_screen_also_protects_a_peer_port_with_a_secret()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux() && NativeLibrary.TryLoad("libssl.so.3", out _), "requires OpenSSL 3");
+        await OwnProcess.Run(static async () =>
+        {
+            await using var members = new ConfiguredMembers { Adjust = static options => options with { ScreensCertificates = true } };
+            members.Configure(1, members.Line(1), members.Line(2), "quorate.peerSecret=the-secret-of-the-members");
+            await members.Start(1);
+            Assert.True(ChainScreen.IsInstalled);
+        });
+    }
+
     /// <summary>Makes its own certificate, because <see cref="Certificates"/> installs the screen.</summary>
     private static async Task StartWithTls(bool screens)
     {

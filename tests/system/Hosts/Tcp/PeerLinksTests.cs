@@ -152,69 +152,6 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task Members_with_the_same_secret_are_linked()
-    {
-        var (one, two) = (End(1, Secret("a secret of some length")), End(2, Secret("a secret of some length")));
-        Start(one, two);
-        await one.Until(InputKind.PeerConnected, two, 1, Cancel);
-    }
-
-    [Theory]
-    [InlineData("a secret of some length", "another of some length", "the members have different values of quorate.peerSecret")]
-    [InlineData("a secret of some length", null, "only one of the members has a quorate.peerSecret")]
-    [InlineData(null, "a secret of some length", "only one of the members has a quorate.peerSecret")]
-    public async Task A_member_with_another_secret_is_refused_and_both_sides_log_it_once(string? ofOne, string? ofTwo, string words)
-    {
-        var (one, two) = (End(1, Secret(ofOne)), End(2, Secret(ofTwo)));
-        Start(one, two);
-        await one.Log.Has(words, Cancel);
-        await two.Log.Has(words, Cancel);
-        await Task.Delay(700, Cancel);
-        Assert.Single(one.Log.All, line => line.Contains(words, StringComparison.Ordinal));
-        Assert.Single(two.Log.All, line => line.Contains(words, StringComparison.Ordinal));
-        Assert.Empty(one.Of(two));
-        Assert.Empty(two.Of(one));
-    }
-
-    [Fact]
-    public async Task A_recorded_handshake_cannot_be_replayed()
-    {
-        const string Shared = "a secret of some length";
-        var one = End(1, Secret(Shared));
-        one.Start();
-        var said = new List<byte[]>();
-        using (var socket = await Dial(one.Port))
-        {
-            using var transport = new RecordingTransport(new PlainTransport(socket), said);
-            Assert.Equal(PeerFault.None, await new PeerHandshake(new LocalPeer(new(2), Shared), transport).Initiate(one.Id));
-            await one.Log.Has("Connected to member 2", Cancel);
-        }
-        using var again = await Dial(one.Port);
-        foreach (var record in said)
-            await again.SendAsync(record, Cancel);
-        await one.Log.Has("the members have different values of quorate.peerSecret", Cancel);
-        Assert.Single(one.Log.All, line => line.Contains("Connected to member", StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public async Task A_member_that_returns_the_callers_own_proof_is_refused()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var two = End(2, Secret("a secret of some length"));
-        two.StartAt((1, ((IPEndPoint)listener.LocalEndpoint).Port));
-        using var socket = await listener.AcceptSocketAsync(Cancel);
-        var hello = new byte[HandshakeRecord.Length];
-        await Exactly(socket, hello);
-        await socket.SendAsync(HandshakeRecord.Hello(new LocalPeer(new(1), "other"), two.Id, new HandshakeRecord(hello).Payload), Cancel);
-        var proof = new byte[HandshakeRecord.Length];
-        await Exactly(socket, proof);
-        await socket.SendAsync(HandshakeRecord.Proof(new LocalPeer(new(1), "other"), two.Id, new HandshakeRecord(proof).Payload), Cancel);
-        await two.Log.Has("the members have different values of quorate.peerSecret", Cancel);
-        Assert.DoesNotContain(two.Log.All, line => line.Contains("Connected to member", StringComparison.Ordinal));
-    }
-
-    [Fact]
     public async Task Other_programs_are_refused_with_a_log_line_and_disturb_no_link()
     {
         var (one, two) = await Pair();
@@ -245,7 +182,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Theory]
-    [InlineData(6, 1, "the members use different versions of the peer protocol")]
+    [InlineData(6, 5, "the members use different versions of the peer protocol")]
     [InlineData(11, 3, "a different member was expected at this address")]
     [InlineData(10, 1, "both members have the same id")]
     [InlineData(10, 0, "the other side does not use Quorate's peer protocol")]
@@ -263,23 +200,6 @@ public sealed class PeerLinksTests : IDisposable
         await socket.SendAsync(hello, Cancel);
         await one.Log.Has(words, Cancel);
         Assert.DoesNotContain(one.Log.All, line => line.Contains("Connected to member", StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public async Task Any_changed_byte_of_the_handshake_prevents_the_link()
-    {
-        var one = End(1, Secret("a secret of some length"));
-        one.Start();
-        for (var at = 0; at < 2 * HandshakeRecord.Length; at++)
-        {
-            using var socket = await Dial(one.Port);
-            using var transport = new RecordingTransport(new PlainTransport(socket), []) { Flip = at };
-            var fault = await new PeerHandshake(new LocalPeer(new(2), "a secret of some length"), transport).Initiate(one.Id);
-            var isInProof = at >= HandshakeRecord.Length;
-            // In the record of the proof, only the magic number, the version, the kind and the proof itself are checked.
-            if (!isInProof || at % HandshakeRecord.Length is <= 8 or >= 32)
-                Assert.NotEqual(PeerFault.None, fault);
-        }
     }
 
     [Fact]
@@ -409,8 +329,6 @@ public sealed class PeerLinksTests : IDisposable
         return bytes;
     }
 
-    private static PeerOptions Secret(string? secret) => new() { Listen = TestPeer.Loopback(0), Secret = secret };
-
     private static void Start(TestPeer one, TestPeer two)
     {
         one.Start(two);
@@ -439,16 +357,6 @@ public sealed class PeerLinksTests : IDisposable
         }
     }
 
-    private static async Task Exactly(Socket socket, byte[] bytes)
-    {
-        for (var at = 0; at < bytes.Length;)
-        {
-            var received = await socket.ReceiveAsync(bytes.AsMemory(at), Cancel);
-            Assert.NotEqual(0, received);
-            at += received;
-        }
-    }
-
     private async Task<(TestPeer One, TestPeer Two)> Pair()
     {
         var (one, two) = (End(1), End(2));
@@ -465,31 +373,5 @@ public sealed class PeerLinksTests : IDisposable
     {
         _owned.Add(owned);
         return owned;
-    }
-
-    /// <summary>Records what is sent over a connection, and can change one byte of it.</summary>
-    private sealed class RecordingTransport(Transport inner, List<byte[]> said) : Transport
-    {
-        private int _sent;
-
-        public int Flip { get; init; } = -1;
-
-        public override ValueTask<int> Receive(Memory<byte> buffer) => inner.Receive(buffer);
-
-        public override int TrySend(ReadOnlySpan<byte> bytes) => inner.TrySend(bytes);
-
-        public override ValueTask<int> Send(ReadOnlyMemory<byte> bytes)
-        {
-            var changed = bytes.ToArray();
-            if (Flip >= _sent && Flip < _sent + changed.Length)
-                changed[Flip - _sent] ^= 0x40;
-            _sent += changed.Length;
-            said.Add(changed);
-            return inner.Send(changed);
-        }
-
-        public override ValueTask Shutdown() => inner.Shutdown();
-
-        public override void Dispose() => inner.Dispose();
     }
 }

@@ -194,7 +194,6 @@ public sealed class PeerTlsTests : IDisposable
         Assert.DoesNotContain(ends.SelectMany(end => end.Log.All), line => line.StartsWith("Error", StringComparison.Ordinal));
     }
 
-    /// <summary>The steps are: the secret alone, portUnification, sslQuorum as well, and sslQuorum alone.</summary>
     [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 0)]
@@ -202,29 +201,27 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData(2, 1)]
     [InlineData(2, 3)]
     [InlineData(3, 2)]
-    public async Task Members_that_are_a_step_apart_on_the_way_from_a_secret_to_TLS_are_linked(int ofOne, int ofTwo)
+    public async Task Members_that_are_a_step_apart_on_the_way_from_a_secret_to_certificates_are_linked(int ofOne, int ofTwo)
     {
         Assert.Matches(@"1\. .*`portUnification=true`.*\n.*\n2\. Set `sslQuorum=true`.*\n3\. Remove `portUnification`", Guide);
         var (one, two) = (End(1, At(ofOne)), End(2, At(ofTwo)));
         Start(one, two);
         await one.Until(InputKind.PeerConnected, two, 1, Cancel);
         Assert.DoesNotContain(one.Log.All, line => line.Contains("only one side uses TLS", StringComparison.Ordinal));
+    }
 
-        PeerOptions At(int step)
-        {
-            var files = Options(_authority).Tls!;
-            _folder.Write("myid", "1");
-            return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
-                dataDir={PropertiesFile.Quote(_folder.Path)}
-                server.1=127.0.0.1:1:2;3
-                server.2=127.0.0.1:4:5;6
-                quorate.peerSecret=the-secret-until-today
-                ssl.quorum.keyStore.location={PropertiesFile.Quote(files.KeyStore)}
-                ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore!)}
-                portUnification={step is 1 or 2}
-                sslQuorum={step >= 2}
-                """)).Build().Peers!;
-        }
+    [Theory]
+    [InlineData(0, 3)]
+    [InlineData(3, 0)]
+    public async Task Without_portUnification_a_member_with_sslQuorum_accepts_no_generated_certificate(int ofOne, int ofTwo)
+    {
+        var (one, two) = (End(1, At(ofOne)), End(2, At(ofTwo)));
+        Start(one, two);
+        var (withSecretAlone, withSslQuorum) = ofOne == 0 ? (one, two) : (two, one);
+        await withSecretAlone.Log.Has("sslQuorum must be the same on all members, unless portUnification=true", Cancel);
+        await withSslQuorum.Log.Has("Rejected a peer connection", Cancel);
+        Assert.Empty(one.Of(two));
+        Assert.Empty(two.Of(one));
     }
 
     [Fact]
@@ -257,6 +254,23 @@ public sealed class PeerTlsTests : IDisposable
     {
         one.Start(two);
         two.Start(one);
+    }
+
+    /// <summary>The steps are: the secret alone, portUnification, sslQuorum as well, and sslQuorum alone.</summary>
+    private PeerOptions At(int step)
+    {
+        var files = Options(_authority).Tls!;
+        _folder.Write("myid", "1");
+        return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
+            dataDir={PropertiesFile.Quote(_folder.Path)}
+            server.1=127.0.0.1:1:2;3
+            server.2=127.0.0.1:4:5;6
+            quorate.peerSecret=the-secret-until-today
+            ssl.quorum.keyStore.location={PropertiesFile.Quote(files.KeyStore)}
+            ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore!)}
+            portUnification={step is 1 or 2}
+            sslQuorum={step >= 2}
+            """)).Build().Peers!;
     }
 
     private PeerOptions Options(Certificates authority, string host = "localhost")

@@ -1,0 +1,441 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>Links between members that share a secret, as SECURITY.md describes them. Member 2 connects to member 1.</summary>
+public sealed class PeerSecretTests : IDisposable
+{
+    private const string Secret = "a-secret-of-some-length";
+    private const string Mismatch = "the members have different values of quorate.peerSecret, or their connection is intercepted";
+    private const string Initiator = "caller", Responder = "called";
+
+    private static readonly ServerId One = new(1), Two = new(2);
+
+    private readonly List<IDisposable> _owned = [];
+    private readonly LocalPeer _asOne = new(One, Secret), _asTwo = new(Two, Secret);
+    private readonly SslStreamCertificateContext _own = SelfSigned();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose()
+    {
+        foreach (var owned in Enumerable.Reverse(_owned))
+            owned.Dispose();
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Members_with_the_same_secret_exchange_frames(bool isPolled)
+    {
+        var one = Member(1, isPolled: isPolled);
+        var two = Member(2, isPolled: isPolled);
+        one.Start();
+        two.Start(one);
+        var large = RandomNumberGenerator.GetBytes(1 << 20);   // far beyond the limit of a handshake
+        one.Send(two, large);
+        two.Send(one, large);
+        await one.Until(InputKind.PeerFrame, two, 1, Cancel);
+        await two.Until(InputKind.PeerFrame, one, 1, Cancel);
+        Assert.Equal(large, one.Of(two)[^1].Bytes);
+        Assert.Equal(large, two.Of(one)[^1].Bytes);
+    }
+
+    [Theory]
+    [InlineData(Secret, "another-of-some-length", Mismatch)]
+    [InlineData(Secret, null, "only one of the members has a quorate.peerSecret")]
+    [InlineData(null, Secret, "only one of the members has a quorate.peerSecret")]
+    public async Task A_member_with_another_secret_is_refused_and_both_sides_log_it_once(string? ofOne, string? ofTwo, string words)
+    {
+        var one = Member(1, ofOne);
+        var two = Member(2, ofTwo);
+        one.Start(two);
+        two.Start(one);
+        await one.Log.Has(words, Cancel);
+        await two.Log.Has(words, Cancel);
+        await Task.Delay(700, Cancel);
+        Assert.Single(one.Log.All, line => line.Contains(words, StringComparison.Ordinal));
+        Assert.Single(two.Log.All, line => line.Contains(words, StringComparison.Ordinal));
+        Assert.Empty(one.Of(two));
+        Assert.Empty(two.Of(one));
+    }
+
+    [Fact]
+    public async Task A_relay_that_forwards_the_connection_can_neither_read_nor_change_frames()
+    {
+        var one = Listening();
+        var relay = Listener();
+        var two = Calling(relay);
+        var seen = new ConcurrentQueue<byte[]>();
+        var changes = new TaskCompletionSource();
+        _ = Task.Run(Relay, Cancel);
+
+        var frame = "the-data-of-a-protected-znode"u8.ToArray();
+        two.Send(one, frame);
+        one.Send(two, frame);
+        await one.Until(InputKind.PeerFrame, two, 1, Cancel);
+        await two.Until(InputKind.PeerFrame, one, 1, Cancel);
+        Assert.Equal(-1, seen.SelectMany(static bytes => bytes).ToArray().AsSpan().IndexOf(frame));
+
+        var ends = one.Of(two).Count(static it => it.Kind == InputKind.PeerDisconnected);
+        changes.SetResult();
+        two.Send(one, frame);
+        await one.Until(InputKind.PeerDisconnected, two, ends + 1, Cancel);
+        Assert.Single(one.Of(two), static it => it.Kind == InputKind.PeerFrame);
+
+        async Task Relay()
+        {
+            while (true)
+                _ = Carry(await HandMadePeer.Accept(relay));
+        }
+
+        async Task Carry(HandMadePeer accepted)
+        {
+            using HandMadePeer near = accepted, far = await HandMadePeer.Connect(one.Port);
+            await Task.WhenAny(Forward(near, far), Forward(far, near));
+        }
+
+        async Task Forward(HandMadePeer from, HandMadePeer to)
+        {
+            var buffer = new byte[16 << 10];
+            while (await from.Stream.ReadAsync(buffer, Cancel) is > 0 and var count)
+            {
+                var bytes = buffer[..count];
+                seen.Enqueue(bytes);
+                if (changes.Task.IsCompleted)
+                    bytes[^1] ^= 1;
+                await to.Send(bytes);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_relay_that_terminates_TLS_on_both_sides_is_rejected()
+    {
+        var one = Listening();
+        var relay = Listener();
+        var two = Calling(relay);
+        using var near = await HandMadePeer.Accept(relay);
+        using var far = await HandMadePeer.Connect(one.Port);
+        await near.PassRecord(far);
+        await far.PassRecord(near);
+        await near.PassRecord(far);
+        await Task.WhenAll(near.AcceptTls(_own), far.StartTls(_own));
+
+        Assert.Equal(HandshakeRecordKind.Proof, KindOf(await near.PassRecord(far)));
+        Assert.Equal(PeerFault.SecretMismatch, FaultOf(await far.PassRecord(near)));
+        await one.Log.Has(Mismatch, Cancel);
+        await two.Log.Has(Mismatch, Cancel);
+        Assert.Empty(one.Of(two));
+        Assert.Empty(two.Of(one));
+    }
+
+    [Fact]
+    public async Task With_sslQuorum_a_relay_that_has_a_trusted_certificate_but_not_the_secret_is_rejected()
+    {
+        using var folder = new TempFolder();
+        using var authority = new Certificates();
+        var trust = folder.Write("trust.pem", authority.Authority.ExportCertificatePem());
+        var one = Own(new TestPeer(1, Options("one")));
+        var two = Own(new TestPeer(2, Options("two")));
+        var relay = Listener();
+        var trusted = Certificates.ContextOf(authority.Issue("CN=relay"));
+        one.StartAt((2, ServerProcess.FreePort()));
+        two.StartAt((1, PortOf(relay)));
+        using var near = await HandMadePeer.Accept(relay);
+        using var far = await HandMadePeer.Connect(one.Port);
+        await Task.WhenAll(near.AcceptTls(trusted), far.StartTls(trusted));
+        await near.PassRecord(far);
+        await far.PassRecord(near);
+
+        Assert.Equal(HandshakeRecordKind.Proof, KindOf(await near.PassRecord(far)));
+        Assert.Equal(PeerFault.SecretMismatch, FaultOf(await far.ReceiveRecord()));
+
+        PeerOptions Options(string name) => new()
+        {
+            Listen = TestPeer.Loopback(0),
+            Secret = Secret,
+            Tls = new() { KeyStore = folder.Write(name, Certificates.Pem(authority.Issue($"CN={name}"))), TrustStore = trust },
+        };
+    }
+
+    [Fact]
+    public async Task A_caller_cannot_downgrade_the_connection_even_with_the_secret()
+    {
+        var one = Listening();
+        using var caller = await HandMadePeer.Connect(one.Port);
+        var hellos = await Greet(caller);
+        await caller.Send(HandshakeRecord.Proof(_asTwo, One, HandMadePeer.Prove(Secret, Initiator, hellos)));
+        await one.Log.Has("the other side does not use Quorate's peer protocol", Cancel);
+        AssertNoLink(one);
+    }
+
+    [Fact]
+    public async Task A_member_sends_no_proof_to_a_responder_that_claims_to_have_no_secret()
+    {
+        var listener = Listener();
+        Calling(listener);
+        using var responder = await HandMadePeer.Accept(listener);
+        await responder.ReceiveRecord();
+        await responder.Send(HandshakeRecord.Hello(new(One, secret: null), Two, Nonce()));
+        Assert.Equal(PeerFault.SecretMissing, FaultOf(await responder.ReceiveRecord()));
+    }
+
+    [Theory]
+    [InlineData(1990), InlineData(2090)]
+    public async Task The_dates_of_a_certificate_do_not_count_and_both_proofs_cover_both_certificates(int year)
+    {
+        var one = Listening();
+        var own = SelfSigned(year: year);
+        using var caller = await HandMadePeer.Connect(one.Port);
+        var hellos = await GreetAndStartTls(caller, own);
+        X509Certificate[] both = [own.TargetCertificate, caller.Presented];
+        var reply = await ReplyTo(caller, HandMadePeer.Prove(Secret, Initiator, hellos, both));
+        Assert.Equal(HandMadePeer.Prove(Secret, Responder, hellos, both), new HandshakeRecord(reply).Payload.ToArray());
+    }
+
+    [Theory]
+    [InlineData("the other role"), InlineData("no certificates"), InlineData("swapped certificates")]
+    [InlineData("another initiator certificate"), InlineData("another responder certificate")]
+    public async Task A_proof_of_anything_else_is_rejected(string difference)
+    {
+        var one = Listening();
+        X509Certificate own = _own.TargetCertificate, other = SelfSigned().TargetCertificate;
+        using var caller = await HandMadePeer.Connect(one.Port);
+        var hellos = await GreetAndStartTls(caller, _own);
+        var proof = difference switch
+        {
+            "the other role" => HandMadePeer.Prove(Secret, Responder, hellos, own, caller.Presented),
+            "no certificates" => HandMadePeer.Prove(Secret, Initiator, hellos),
+            "swapped certificates" => HandMadePeer.Prove(Secret, Initiator, hellos, caller.Presented, own),
+            "another initiator certificate" => HandMadePeer.Prove(Secret, Initiator, hellos, other, caller.Presented),
+            _ => HandMadePeer.Prove(Secret, Initiator, hellos, own, other),
+        };
+        Assert.Equal(PeerFault.SecretMismatch, FaultOf(await ReplyTo(caller, proof)));
+    }
+
+    [Fact]
+    public async Task Any_changed_byte_of_the_hellos_or_the_proof_prevents_the_link()
+    {
+        const int HellosLength = 2 * HandshakeRecord.Length;
+        var one = Listening();
+        for (var at = 0; at < HellosLength + HandshakeRecord.PayloadLength; at++)
+        {
+            using var caller = await HandMadePeer.Connect(one.Port);
+            var hellos = await GreetAndStartTls(caller, _own);
+            if (at < HellosLength)
+                hellos[at] ^= 0x40;
+            var proof = HandMadePeer.Prove(Secret, Initiator, hellos, _own.TargetCertificate, caller.Presented);
+            if (at >= HellosLength)
+                proof[at - HellosLength] ^= 0x40;
+            Assert.Equal(PeerFault.SecretMismatch, FaultOf(await ReplyTo(caller, proof)));
+        }
+    }
+
+    [Fact]
+    public async Task A_recorded_handshake_cannot_be_replayed()
+    {
+        var one = Listening();
+        using var first = await HandMadePeer.Connect(one.Port);
+        var hellos = await GreetAndStartTls(first, _own);
+        var proof = HandMadePeer.Prove(Secret, Initiator, hellos, _own.TargetCertificate, first.Presented);
+        Assert.Equal(HandshakeRecordKind.Proof, KindOf(await ReplyTo(first, proof)));
+
+        using var again = await HandMadePeer.Connect(one.Port);
+        await again.Send(hellos[..HandshakeRecord.Length]);
+        await again.ReceiveRecord();
+        await again.Send(HandshakeRecord.StartTls(_asTwo, One));
+        await again.StartTls(_own);
+        Assert.Equal(PeerFault.SecretMismatch, FaultOf(await ReplyTo(again, proof)));
+    }
+
+    [Fact]
+    public async Task A_responder_that_returns_the_callers_own_proof_is_rejected()
+    {
+        var listener = Listener();
+        var two = Calling(listener);
+        using var responder = await HandMadePeer.Accept(listener);
+        await Respond(responder);
+        await responder.AcceptTls(_own);
+        await responder.PassRecord(responder);
+        await two.Log.Has(Mismatch, Cancel);
+        AssertNoLink(two);
+    }
+
+    [Fact]
+    public async Task Each_member_generates_its_own_certificate()
+    {
+        using var first = await HandMadePeer.Connect(Listening().Port);
+        await GreetAndStartTls(first, _own);
+        using var second = await HandMadePeer.Connect(Listening().Port);
+        await GreetAndStartTls(second, _own);
+        Assert.NotEqual(first.Presented.GetPublicKey(), second.Presented.GetPublicKey());
+    }
+
+    [Fact]
+    public async Task A_caller_without_a_certificate_is_rejected()
+    {
+        var one = Listening();
+        using var caller = await HandMadePeer.Connect(one.Port);
+        await Record.ExceptionAsync(() => GreetAndStartTls(caller, own: null));
+        await one.Log.Has("it presented no certificate", Cancel);
+    }
+
+    [Theory]
+    [InlineData("chain"), InlineData("extension"), InlineData("long name"), InlineData("other curve")]
+    public async Task Both_sides_screen_out_a_certificate_that_no_member_would_generate(string flaw)
+    {
+        const string Refusal = "its certificate is not one that a member with a peer secret generates";
+        Assert.SkipUnless(ChainScreen.Install(), "requires OpenSSL 3");
+        var flawed = Flawed(flaw);
+
+        var one = Listening();
+        using var caller = await HandMadePeer.Connect(one.Port);
+        await Record.ExceptionAsync(() => GreetAndStartTls(caller, flawed));
+        await one.Log.Has(Refusal, Cancel);
+
+        var listener = Listener();
+        var two = Calling(listener);
+        using var responder = await HandMadePeer.Accept(listener);
+        await Respond(responder);
+        await Record.ExceptionAsync(() => responder.AcceptTls(flawed));
+        await two.Log.Has(Refusal, Cancel);
+    }
+
+    /// <summary>Anybody can complete the TLS handshake. The client hello has 25 KiB, and the TLS record with the proof 16 KiB.</summary>
+    [Theory]
+    [InlineData(0, "Connected to member 2"), InlineData(16_000, "the connection was closed during the handshake")]
+    public async Task The_size_limit_of_a_handshake_lasts_until_the_proof(int bytesAfterProof, string outcome)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "expects OpenSSL's records");
+        var one = Listening();
+        using var caller = await HandMadePeer.Connect(one.Port);
+        var hellos = await Greet(caller);
+        await caller.Send(HandshakeRecord.StartTls(_asTwo, One));
+        await caller.StartTls(_own, [.. Enumerable.Repeat(new SslApplicationProtocol(new string('x', 255)), 100)]);
+        var proof = HandMadePeer.Prove(Secret, Initiator, hellos, _own.TargetCertificate, caller.Presented);
+        await caller.Send([.. HandshakeRecord.Proof(_asTwo, One, proof), .. new byte[bytesAfterProof]]);
+        await one.Log.Has(outcome, Cancel);
+        Assert.Equal(bytesAfterProof == 0, one.Log.All.Any(static line => line.Contains("Connected to", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_caller_that_sends_no_proof_is_disconnected_after_a_while()
+    {
+        var one = Listening();
+        using var caller = await HandMadePeer.Connect(one.Port);
+        await GreetAndStartTls(caller, _own);
+        await Assert.ThrowsAnyAsync<IOException>(caller.ReceiveRecord);
+        await one.Log.Has("the connection was closed during the handshake", Cancel);
+    }
+
+    private static SslStreamCertificateContext SelfSigned(
+        string name = "CN=test", ECCurve? curve = null, int year = 2020, X509Extension? extension = null)
+    {
+        using var key = ECDsa.Create(curve ?? ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
+        if (extension is not null)
+            request.CertificateExtensions.Add(extension);
+        var from = new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        return Certificates.ContextOf(request.CreateSelfSigned(from, from.AddYears(1)));
+    }
+
+    private static SslStreamCertificateContext Flawed(string flaw) => flaw switch
+    {
+        "chain" => WithIntermediate(),
+        "extension" => SelfSigned(extension: new("1.2.3.4", [5, 0], critical: false)),
+        "long name" => SelfSigned($"DC={new string('x', 200)}"),
+        _ => SelfSigned(curve: ECCurve.NamedCurves.nistP384),
+    };
+
+    /// <summary>Returns a certificate that would pass on its own, followed by that of its issuer.</summary>
+    private static SslStreamCertificateContext WithIntermediate()
+    {
+        using var root = new Certificates();
+        using var issuer = new Certificates("CN=issuer", root);
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var authority = issuer.Authority;
+        var request = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256);
+        using var issued = request.Create(authority, authority.NotBefore, authority.NotAfter, [1]);
+        return Certificates.ContextOf(issued.CopyWithPrivateKey(key), authority);
+    }
+
+    private static byte[] Nonce() => RandomNumberGenerator.GetBytes(HandshakeRecord.PayloadLength);
+
+    private static HandshakeRecordKind KindOf(byte[] record) => new HandshakeRecord(record).Kind;
+
+    private static PeerFault FaultOf(byte[] record) => new HandshakeRecord(record).Fault;
+
+    private static int PortOf(TcpListener listener) => ((IPEndPoint)listener.LocalEndpoint).Port;
+
+    private static void AssertNoLink(TestPeer member) =>
+        Assert.DoesNotContain(member.Log.All, static line => line.Contains("Connected to member", StringComparison.Ordinal));
+
+    /// <summary>Exchanges the hellos as member 2, and returns both.</summary>
+    private async Task<byte[]> Greet(HandMadePeer caller)
+    {
+        var hello = HandshakeRecord.Hello(_asTwo, One, Nonce());
+        await caller.Send(hello);
+        return [.. hello, .. await caller.ReceiveRecord()];
+    }
+
+    private async Task<byte[]> GreetAndStartTls(HandMadePeer caller, SslStreamCertificateContext? own)
+    {
+        var hellos = await Greet(caller);
+        await caller.Send(HandshakeRecord.StartTls(_asTwo, One));
+        await caller.StartTls(own);
+        return hellos;
+    }
+
+    private async Task<byte[]> ReplyTo(HandMadePeer caller, byte[] proof)
+    {
+        await caller.Send(HandshakeRecord.Proof(_asTwo, One, proof));
+        return await caller.ReceiveRecord();
+    }
+
+    /// <summary>Responds as member 1, up to the start of TLS.</summary>
+    private async Task Respond(HandMadePeer responder)
+    {
+        await responder.ReceiveRecord();
+        await responder.Send(HandshakeRecord.Hello(_asOne, Two, Nonce()));
+        Assert.Equal(HandshakeRecordKind.StartTls, KindOf(await responder.ReceiveRecord()));
+    }
+
+    /// <summary>Starts a member 1 that only accepts connections.</summary>
+    private TestPeer Listening()
+    {
+        var one = Member(1);
+        one.Start();
+        return one;
+    }
+
+    /// <summary>Starts a member 2 that expects member 1 at a port of the test.</summary>
+    private TestPeer Calling(TcpListener listener)
+    {
+        var two = Member(2);
+        two.StartAt((1, PortOf(listener)));
+        return two;
+    }
+
+    private TcpListener Listener()
+    {
+        var listener = Own(new TcpListener(IPAddress.Loopback, 0));
+        listener.Start();
+        return listener;
+    }
+
+    private TestPeer Member(byte id, string? secret = Secret, bool isPolled = true) =>
+        Own(new TestPeer(id, new() { Listen = TestPeer.Loopback(0), Secret = secret }, isPolled: isPolled));
+
+    private T Own<T>(T owned) where T : IDisposable
+    {
+        _owned.Add(owned);
+        return owned;
+    }
+}
