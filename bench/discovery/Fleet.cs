@@ -53,7 +53,7 @@ internal sealed class Fleet(string quorate, int port, CancellationToken cancel) 
         _instances.Add(
             Launch(Environment.ProcessPath!, OrdersInstance.Verb, "--urls", $"{address}", "--ConnectionStrings:quorate", server));
         await using var connection = new QuorateConnection(Server);
-        await using var orders = await new ServiceRegistry(connection).DiscoverAsync("orders", cancel);
+        await using var orders = await connection.Registry.DiscoverAsync("orders", cancel);
         await orders.ReadChangesAsync(cancel).FirstAsync(all => all.Any(instance => instance.Endpoint == address), cancel);
     }
 

@@ -30,7 +30,7 @@ internal sealed class RecipeChurn(
         ["queue"] = static (churn, n, cancel) => churn.Dequeue(n, cancel),
         ["barrier"] = static (churn, n, cancel) => churn.WaitAtBarriers(n, cancel),
         ["double barrier"] = static (churn, n, cancel) => churn.EnterAndLeave(n, cancel),
-        ["counter"] = static async (churn, _, cancel) => await new SharedCounter(churn.Connection, "/churn/counter").AddAsync(1, cancel),
+        ["counter"] = static async (churn, _, cancel) => await churn.Connection.Counter("/churn/counter").AddAsync(1, cancel),
         ["persistent watch"] = static (churn, n, cancel) => churn.Watch(n, cancel),
         ["session reader"] = static (churn, n, cancel) => churn.AbandonReader(n, churn.Connection.GetSessionsAsync, cancel),
     };
@@ -41,9 +41,9 @@ internal sealed class RecipeChurn(
     {
         await connection.EnsureExistsAsync(Raised, cancel);
         await connection.EnsureExistsAsync(Cached, cancel);
-        var quiet = await TreeCache.OpenAsync(connection, "/churn/quiet", cancellationToken: cancel);
+        var quiet = await connection.OpenTreeCacheAsync("/churn/quiet", cancellationToken: cancel);
         var churn = new RecipeChurn(connection, registry, quiet, registry.GetView("quiet"), registry.GetView("busy"));
-        var cache = await TreeCache.OpenAsync(connection, Cached, cancellationToken: cancel);
+        var cache = await connection.OpenTreeCacheAsync(Cached, cancellationToken: cancel);
         await churn.AddStalledReader(cache.ReadSnapshotsAsync(CancellationToken.None));
         await churn.AddStalledReader(connection.GetSessionsAsync(CancellationToken.None));
         return churn;
@@ -96,19 +96,19 @@ internal sealed class RecipeChurn(
 
     private async Task Join(int n, CancellationToken cancel)
     {
-        await using var member = await GroupMembership.JoinAsync(connection, "/churn/group", $"member-{n}", cancellationToken: cancel);
+        await using var member = await connection.JoinGroupAsync("/churn/group", $"member-{n}", cancellationToken: cancel);
         await AbandonReader(n, member.ReadChangesAsync, cancel);
     }
 
     private async Task ChangeCache(int n, CancellationToken cancel)
     {
         await connection.SetDataAsync(Cached, new byte[1000], cancellationToken: cancel);
-        await using var brief = await TreeCache.OpenAsync(connection, $"/churn/absent-{n}", cancellationToken: cancel);
+        await using var brief = await connection.OpenTreeCacheAsync($"/churn/absent-{n}", cancellationToken: cancel);
     }
 
     private async Task Dequeue(int n, CancellationToken cancel)
     {
-        var queue = new DistributedQueue(connection, $"/churn/queue-{n}");
+        var queue = connection.Queue($"/churn/queue-{n}");
         await queue.EnqueueAsync(new byte[10], cancel);
         await queue.DequeueAsync(cancel);
         await Abandon(n, async gone => await queue.DequeueAsync(gone), cancel);
@@ -116,16 +116,15 @@ internal sealed class RecipeChurn(
 
     private async Task WaitAtBarriers(int n, CancellationToken cancel)
     {
-        await new DistributedBarrier(connection, $"/churn/lifted-{n}").WaitAsync(cancel);
-        await Abandon(n, async gone => await new DistributedBarrier(connection, Raised).WaitAsync(gone), cancel);
+        await connection.Barrier($"/churn/lifted-{n}").WaitAsync(cancel);
+        await Abandon(n, async gone => await connection.Barrier(Raised).WaitAsync(gone), cancel);
     }
 
     private async Task EnterAndLeave(int n, CancellationToken cancel)
     {
-        var session = await connection.GetSessionAsync(cancel);
-        var alone = new DistributedDoubleBarrier(session, $"/churn/alone-{n}", participants: 1);
+        var alone = connection.DoubleBarrier($"/churn/alone-{n}", participants: 1);
         await alone.EnterAsync(cancel);
-        var late = new DistributedDoubleBarrier(session, $"/churn/alone-{n}", participants: 1);
+        var late = connection.DoubleBarrier($"/churn/alone-{n}", participants: 1);
         await Abandon(n, async gone => await late.EnterAsync(gone), cancel);
         await alone.LeaveAsync(cancel);
     }
@@ -133,7 +132,7 @@ internal sealed class RecipeChurn(
     private async Task Watch(int n, CancellationToken cancel)
     {
         await using var watch = await connection.WatchAsync($"/churn/never-{n}", isRecursive: n % 2 == 0, cancel);
-        await new DistributedBarrier(connection, watch.Path).WaitAsync(cancel);
+        await connection.Barrier(watch.Path).WaitAsync(cancel);
         await AbandonReader(n, _ => watch, cancel);
     }
 

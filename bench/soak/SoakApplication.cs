@@ -31,18 +31,19 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
             await Console.Error.WriteLineAsync($"{Verb} is a part of the soak test. Start bench/soak/run.");
             return 2;
         }
-        ClientTransport transport = new TcpTransport(ClientTls.FromPem(authority, certificate));
+        var tls = ClientTls.FromPem(authority, certificate);
         var builder = Host.CreateEmptyApplicationBuilder(new() { Args = ["--ConnectionStrings:quorate", servers] });
         builder.Logging.AddSimpleConsole(static log => log.TimestampFormat = "HH:mm:ss ").SetMinimumLevel(LogLevel.Warning);
-        builder.Configuration.AddQuorate("/settings", optional: true, transport: transport);
-        builder.AddQuorateClient("quorate", static client =>
+        builder.Configuration.AddQuorate("/settings", optional: true, options => options.Tls = tls);
+        builder.AddQuorateClient("quorate", client =>
         {
+            client.Tls = tls;
             client.SessionTimeout = TimeSpan.FromSeconds(40);   // an expiry would clean up leaked watches
             client.ServiceEndpoint = new("http://10.255.0.1:80");
             client.ServicesCacheDirectory = "cache";
             client.ServicesCacheMaxAge = TimeSpan.FromMinutes(1);
         });
-        builder.Services.AddSingleton(transport).AddSingleton(new QuorateOptions { ConnectionString = servers, Transport = transport })
+        builder.Services.AddSingleton(new QuorateOptions { ConnectionString = servers, Tls = tls })
             .AddSingleton<SoakApplication>().AddHostedService(static services => services.GetRequiredService<SoakApplication>())
             .AddQuorateServiceInstance("application").AddQuorateServiceEndpointProvider().AddScheduledJob<Job>("/job", "*/5 * * * * *");
         await builder.Build().RunAsync();
@@ -54,7 +55,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
         await connection.EnsureExistsAsync(Setting, stoppingToken);
         var churn = await RecipeChurn.Open(connection, registry, stoppingToken);
         await using var expiring = new QuorateConnection(options);
-        await using var survivor = await GroupMembership.JoinAsync(expiring, "/churn/group", "survivor", cancellationToken: stoppingToken);
+        await using var survivor = await expiring.JoinGroupAsync("/churn/group", "survivor", cancellationToken: stoppingToken);
         Task[] loops =
         [
             .. RecipeChurn.Uses.Select(use => Repeat(use.Key, seconds: 8, (n, cancel) => use.Value(churn, n, cancel), stoppingToken)),
@@ -89,7 +90,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
     /// <summary>Increments a counter that nobody else writes. Each value builds on the last, so no later write hides a lost one.</summary>
     private async Task ExtendLedger(CancellationToken cancel)
     {
-        var value = await new SharedCounter(connection, Ledger).AddAsync(1, cancel);
+        var value = await connection.Counter(Ledger).AddAsync(1, cancel);
         if (value <= _acknowledged)
             throw new InvalidDataException($"An acknowledged write is lost: {Ledger} went from {_acknowledged} back to {value - 1}.");
         Volatile.Write(ref _acknowledged, value);
@@ -105,7 +106,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
         if (_identity is not null && identity != _identity)
             Count(_done, "renewed certificate");
         _identity = identity;
-        await QuorateSession.CloseSessionAsync(options, session.Session, session.SessionPassword, cancellationToken: cancel);
+        await QuorateSession.CloseSessionAsync(options, session.Id, session.SessionPassword, cancel);
     }
 
     private async Task Report(CancellationToken cancel)

@@ -28,10 +28,10 @@ internal sealed class LockLoad(bool hasFreshKeys)
     private async Task Measure(int port, int sessions, int workers, int warmUpSeconds, int seconds)
     {
         var options = new QuorateOptions { ConnectionString = $"127.0.0.1:{port}", SessionTimeout = TimeSpan.FromSeconds(40) };
-        var clients = new QuorateSession[sessions];
-        for (var i = 0; i < sessions; i++)
-            clients[i] = await QuorateSession.ConnectAsync(options);
-        var working = Task.WhenAll(Enumerable.Range(0, workers).Select(worker => Work(clients[worker % sessions])));
+        var connections = Enumerable.Range(0, sessions).Select(_ => new QuorateConnection(options)).ToList();
+        foreach (var connection in connections)
+            await connection.GetSessionAsync();
+        var working = Task.WhenAll(Enumerable.Range(0, workers).Select(worker => Work(connections[worker % sessions])));
         await Task.Delay(TimeSpan.FromSeconds(warmUpSeconds));
         Console.WriteLine("measuring");
         var before = Interlocked.Read(ref _locks);
@@ -40,17 +40,17 @@ internal sealed class LockLoad(bool hasFreshKeys)
         var rate = (Interlocked.Read(ref _locks) - before) / clock.Elapsed.TotalSeconds;
         _isOver = true;
         await working;
-        foreach (var client in clients)
-            await client.DisposeAsync();
+        foreach (var connection in connections)
+            await connection.DisposeAsync();
         Console.WriteLine(rate.ToString(CultureInfo.InvariantCulture));
     }
 
-    private async Task Work(QuorateSession client)
+    private async Task Work(QuorateConnection connection)
     {
         while (!_isOver)
         {
             var key = hasFreshKeys ? Interlocked.Increment(ref _keys) : 0;
-            var lease = await client.Lock($"/locks/orders/{key}").AcquireAsync();
+            var lease = await connection.Lock($"/locks/orders/{key}").AcquireAsync();
             await lease.DisposeAsync();
             Interlocked.Increment(ref _locks);
         }

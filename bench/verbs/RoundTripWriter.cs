@@ -9,13 +9,14 @@ internal static class RoundTripWriter
     {
         var timeout = TimeSpan.FromMilliseconds(int.Parse(args[2], CultureInfo.InvariantCulture));
         var options = new QuorateOptions { ConnectionString = args[0], SessionTimeout = timeout };
-        await using var client = await QuorateSession.ConnectAsync(options);
-        await client.CreateAsync($"{args[1]}/session", "x"u8.ToArray(), ZnodeKind.Ephemeral);
+        await using var connection = new QuorateConnection(options);
+        var session = await connection.GetSessionAsync();
+        await session.CreateAsync($"{args[1]}/session", "x"u8.ToArray(), ZnodeKind.Ephemeral);
         for (var number = 0L; ; number++)
         {
             try
             {
-                await client.CreateAsync(string.Create(CultureInfo.InvariantCulture, $"{args[1]}/{number}"), "x"u8.ToArray());
+                await session.CreateAsync(string.Create(CultureInfo.InvariantCulture, $"{args[1]}/{number}"), "x"u8.ToArray());
                 Console.WriteLine(number);
             }
             catch (QuorateException e) when (e is ConnectionLossException or UnknownOutcomeException)

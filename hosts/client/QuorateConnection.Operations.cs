@@ -5,52 +5,51 @@ public sealed partial class QuorateConnection
     private CancellationTokenSource _gap = new();   // fires, and is replaced, when a write has timed out without a session
     private volatile string _lastFault = "";
 
-    /// <summary>The timeout as a timer accepts it. An invalid one is left to the attempt to open a session, which names it.</summary>
-    internal TimeSpan RequestTimeout =>
-        Options.RequestTimeout > TimeSpan.Zero ? QuorateOptions.Counted(Options.RequestTimeout) : Timeout.InfiniteTimeSpan;
+    internal TimeSpan RequestTimeout => Options.RequestTimeout;
 
     /// <inheritdoc cref="QuorateSession.CreateAsync"/>
     public ValueTask<CreatedZnode> CreateAsync(
         string path, ReadOnlyMemory<byte> data = default, ZnodeKind kind = ZnodeKind.Persistent, IReadOnlyList<AclRule>? acl = null,
         TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
-        Request(OpCode.Create, path, client => client.CreateAsync(path, data, kind, acl, timeToLive, cancellationToken), cancellationToken);
+        Request(
+            OpCode.Create, path, session => session.CreateAsync(path, data, kind, acl, timeToLive, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.EnsureExistsAsync"/>
     public ValueTask EnsureExistsAsync(string path, CancellationToken cancellationToken = default) =>
-        RequestPlain(OpCode.Create, path, client => client.EnsureExistsAsync(path, cancellationToken), cancellationToken);
+        RequestPlain(OpCode.Create, path, session => session.EnsureExistsAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.DeleteAsync"/>
     public ValueTask DeleteAsync(string path, int version = QuorateSession.AnyVersion, CancellationToken cancellationToken = default) =>
-        RequestPlain(OpCode.Delete, path, client => client.DeleteAsync(path, version, cancellationToken), cancellationToken);
+        RequestPlain(OpCode.Delete, path, session => session.DeleteAsync(path, version, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.ExistsAsync"/>
     public ValueTask<Stat?> ExistsAsync(string path, CancellationToken cancellationToken = default) =>
-        Request(OpCode.Exists, path, client => client.ExistsAsync(path, cancellationToken), cancellationToken);
+        Request(OpCode.Exists, path, session => session.ExistsAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.GetDataAsync"/>
     public ValueTask<ZnodeData> GetDataAsync(string path, CancellationToken cancellationToken = default) =>
-        Request(OpCode.GetData, path, client => client.GetDataAsync(path, cancellationToken), cancellationToken);
+        Request(OpCode.GetData, path, session => session.GetDataAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.SetDataAsync"/>
     public ValueTask<Stat> SetDataAsync(
         string path, ReadOnlyMemory<byte> data, int version = QuorateSession.AnyVersion, CancellationToken cancellationToken = default) =>
-        Request(OpCode.SetData, path, client => client.SetDataAsync(path, data, version, cancellationToken), cancellationToken);
+        Request(OpCode.SetData, path, session => session.SetDataAsync(path, data, version, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.GetChildrenAsync"/>
     public ValueTask<ZnodeChildren> GetChildrenAsync(string path, CancellationToken cancellationToken = default) =>
-        Request(OpCode.GetChildren, path, client => client.GetChildrenAsync(path, cancellationToken), cancellationToken);
+        Request(OpCode.GetChildren, path, session => session.GetChildrenAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.SyncAsync"/>
     public ValueTask SyncAsync(CancellationToken cancellationToken = default) =>
-        RequestPlain(OpCode.Sync, null, client => client.SyncAsync(cancellationToken), cancellationToken);
+        RequestPlain(OpCode.Sync, null, session => session.SyncAsync(cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.WatchAsync"/>
     /// <remarks>The watch lasts only as long as its session. Use a <see cref="TreeCache"/> to track changes across sessions.</remarks>
     public ValueTask<ZnodeWatch> WatchAsync(string path, bool isRecursive = false, CancellationToken cancellationToken = default) =>
-        Request(OpCode.AddWatch, path, client => client.WatchAsync(path, isRecursive, cancellationToken), cancellationToken);
+        Request(OpCode.AddWatch, path, session => session.WatchAsync(path, isRecursive, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.Transaction"/>
-    public QuorateTransaction Transaction() => new(new(this), _chroot);
+    public QuorateTransaction Transaction() => new(new(this), _chroot, Options.DefaultAcl);
 
     internal async ValueTask<T> Request<T>(
         OpCode op, string? path, Func<QuorateSession, ValueTask<T>> send, CancellationToken cancellationToken)
@@ -58,15 +57,15 @@ public sealed partial class QuorateConnection
         var calledAt = QuorateSession.NowOf(Time);
         while (true)
         {
-            var client = LiveSession() ?? await WaitForSession(op, path, calledAt, cancellationToken).ConfigureAwait(IsSimulated);
+            var session = LiveSession() ?? await WaitForSession(op, path, calledAt, cancellationToken).ConfigureAwait(IsSimulated);
             try
             {
-                return await CallTime.Since(calledAt, send, client).ConfigureAwait(IsSimulated);
+                return await CallTime.Since(calledAt, send, session).ConfigureAwait(IsSimulated);
             }
             catch (Exception ended) when (ended is SessionExpiredException or ObjectDisposedException)
             {
                 // A write that may have been carried out ends with UnknownOutcomeException, so no write is repeated.
-                await client.Ended.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
+                await session.Ended.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
             }
         }
     }
@@ -105,9 +104,9 @@ public sealed partial class QuorateConnection
 
     private async ValueTask RequestPlain(
         OpCode op, string? path, Func<QuorateSession, ValueTask> send, CancellationToken cancellationToken) =>
-        await Request(op, path, async client =>
+        await Request(op, path, async session =>
         {
-            await send(client).ConfigureAwait(IsSimulated);
+            await send(session).ConfigureAwait(IsSimulated);
             return true;
         }, cancellationToken).ConfigureAwait(IsSimulated);
 }

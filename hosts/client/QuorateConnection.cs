@@ -20,41 +20,45 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     private readonly Lock _gate = new();
     private readonly string _chroot;
-    private readonly Func<QuorateSession, CancellationToken, ValueTask>? _prepare;
     private readonly CancellationTokenSource _disposing = new();
     private readonly SeededRandom _random;
-    private SessionNode _session = new(null);
+    private SessionNode _latest = new(null);
     private TaskCompletionSource<QuorateSession> _attempt = NewAttempt();
     private Task? _loop;
     private bool _isDisposed;
 
     /// <summary>A session, and a signal for the next one. A link would let a slow reader retain all later sessions.</summary>
-    private sealed record SessionNode(QuorateSession? Client)
+    private sealed record SessionNode(QuorateSession? Session)
     {
         public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
     /// <summary>Initializes a new instance of the <see cref="QuorateConnection"/> class without connecting.</summary>
-    /// <param name="options">The options to use for each session.</param>
-    /// <param name="prepare">
-    /// A callback that prepares each new session before it is used, for example by calling <see cref="QuorateSession.AddAuthAsync"/>.
-    /// </param>
-    /// <exception cref="ArgumentException">The connection string is malformed.</exception>
-    public QuorateConnection(QuorateOptions options, Func<QuorateSession, CancellationToken, ValueTask>? prepare = null)
+    /// <param name="options">The options. The connection copies them, so later changes have no effect.</param>
+    /// <exception cref="ArgumentException">The connection string is malformed, or an option is invalid.</exception>
+    public QuorateConnection(QuorateOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         var servers = ConnectionString.Parse(options.ConnectionString);
-        Options = options with { Transport = options.TransportTo(servers) };
+        Options = options.Validated() with { Transport = options.TransportTo(servers) };
         _chroot = servers.Chroot;
         Callbacks = new(options.CallbackFailed, Options.Transport);
-        _prepare = prepare;
         _random = new(options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+        Registry = new(this, options.ServicesRoot)
+        {
+            Layout = options.ServicesLayout,
+            Zone = options.Zone,
+            SuspectTimeout = options.SuspectTimeout,
+            CacheDirectory = options.ServicesCacheDirectory,
+            CacheMaxAge = options.ServicesCacheMaxAge,
+        };
     }
 
     /// <summary>
     /// Initializes a new instance of the <see cref="QuorateConnection"/> class with the specified servers and default options.
     /// </summary>
-    /// <inheritdoc cref="QuorateConnection(QuorateOptions, Func{QuorateSession, CancellationToken, ValueTask})"/>
+    /// <param name="connectionString">The servers and an optional chroot: <c>host:2181,host:2181/chroot</c>.</param>
+    /// <exception cref="ArgumentException">The connection string is malformed.</exception>
     public QuorateConnection(string connectionString)
         : this(new QuorateOptions { ConnectionString = connectionString }) { }
 
@@ -73,7 +77,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>
     /// Gets the most recently opened session, which may no longer be alive, or <see langword="null"/> if none has been opened.
     /// </summary>
-    public QuorateSession? Current => Volatile.Read(ref _session).Client;
+    public QuorateSession? Current => Volatile.Read(ref _latest).Session;
 
     /// <summary>Gets the clock and timers that the sessions use.</summary>
     public TimeProvider Time => Options.Transport!.Time;
@@ -89,6 +93,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     internal QuorateOptions Options { get; }
 
+    /// <summary>Receives each new session before anyone can use it. If it throws, the attempt fails.</summary>
+    internal Action<QuorateSession>? SessionOpened { get; init; }
+
     /// <summary>Starts connecting in the background. Subsequent calls have no effect.</summary>
     /// <exception cref="ObjectDisposedException">The connection has been disposed.</exception>
     public void Open()
@@ -101,16 +108,18 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     }
 
     /// <summary>Returns the current session. If there is none, waits for the outcome of the current attempt to open one.</summary>
+    /// <remarks>All users of the connection share the session, and only the connection closes it.</remarks>
     /// <exception cref="ConnectionLossException">The attempt failed. The connection retries automatically.</exception>
-    /// <exception cref="ArgumentException">The chroot does not exist, or an option is invalid.</exception>
+    /// <exception cref="AuthFailedException">A server rejected the credential. The connection retries automatically.</exception>
+    /// <exception cref="ArgumentException">The chroot does not exist, or the session file cannot be written.</exception>
     /// <exception cref="ObjectDisposedException">The connection has been disposed.</exception>
     public async ValueTask<QuorateSession> GetSessionAsync(CancellationToken cancellationToken = default)
     {
         Task<QuorateSession> attempt;
         lock (_gate)
         {
-            if (LiveSession() is { } client)
-                return client;
+            if (LiveSession() is { } session)
+                return session;
             attempt = _attempt.Task;
         }
         return await attempt.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
@@ -120,18 +129,18 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <exception cref="ObjectDisposedException">The connection has been disposed, which terminates the enumeration.</exception>
     public async IAsyncEnumerable<QuorateSession> GetSessionsAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        SessionNode session;
+        SessionNode node;
         lock (_gate)
         {
             Open();
-            session = _session;
+            node = _latest;
         }
         while (true)
         {
-            if (session.Client is { Ended.IsCompleted: false } client)
-                yield return client;
-            await session.Next.Task.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
-            session = Volatile.Read(ref _session);
+            if (node.Session is { Ended.IsCompleted: false } session)
+                yield return session;
+            await node.Next.Task.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
+            node = Volatile.Read(ref _latest);
         }
     }
 
@@ -152,7 +161,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
             await life.ConfigureAwait(IsSimulated);
         var disposed = new ObjectDisposedException(nameof(QuorateConnection));
         _attempt.FailObserved(disposed);
-        _session.Next.FailObserved(disposed);
+        _latest.Next.FailObserved(disposed);
         _disposing.Dispose();
     }
 
@@ -164,13 +173,13 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     }
 
     /// <summary>Creates another connection with the same identity, which also accepts a read-only member.</summary>
-    internal QuorateConnection AcceptingReadOnly() => new(Options with { AcceptsReadOnly = true, Seed = NewRandom().Next() }, _prepare);
+    internal QuorateConnection AcceptingReadOnly() => new(Options with { AcceptsReadOnly = true, Seed = NewRandom().Next() });
 
     /// <summary>Begins to connect, and returns the current session; null if there is none, or it has ended.</summary>
     private QuorateSession? LiveSession()
     {
         Open();
-        return Current is { Ended.IsCompleted: false } client ? client : null;
+        return Current is { Ended.IsCompleted: false } session ? session : null;
     }
 
     private async Task RunLoop(CancellationToken stopping)
@@ -183,10 +192,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         {
             try
             {
-                var client = await Open(stopping).ConfigureAwait(IsSimulated);
-                await using var disposingClient = client.ConfigureAwait(IsSimulated);
+                await RunSession(stopping).ConfigureAwait(IsSimulated);
                 pause = FirstPause;
-                await client.Ended.WaitAsync(stopping).ConfigureAwait(IsSimulated);
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
@@ -202,42 +209,40 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         }
     }
 
-    private async Task<QuorateSession> Open(CancellationToken stopping)
+    /// <summary>Opens a session, and keeps it until it has ended or the connection is disposed.</summary>
+    private async Task RunSession(CancellationToken stopping)
     {
-        var options = Options with { Seed = NewRandom().Next(), CallerClosesPredecessors = true, LinkFailed = fault => _lastFault = fault };
-        var client = await QuorateSession.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
+        var options = Options with { Seed = NewRandom().Next(), LinkFailed = fault => _lastFault = fault };
+        var session = await QuorateSession.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
         try
         {
-            if (_prepare is not null)
-                await _prepare(client, stopping).ConfigureAwait(IsSimulated);
-            await client.ClosePredecessors(stopping).ConfigureAwait(IsSimulated);
+            SessionOpened?.Invoke(session);
+            Publish(session);
+            await session.Ended.WaitAsync(stopping).ConfigureAwait(IsSimulated);
         }
-        catch
+        finally
         {
-            await client.DisposeAsync().ConfigureAwait(IsSimulated);
-            throw;
+            await session.DisposeAsync().ConfigureAwait(IsSimulated);
         }
-        Publish(client);
-        return client;
     }
 
-    private void Publish(QuorateSession client)
+    private void Publish(QuorateSession session)
     {
         SessionNode former;
         TaskCompletionSource<QuorateSession> attempt;
-        var session = new SessionNode(client);
+        var node = new SessionNode(session);
         lock (_gate)
         {
-            former = _session;
+            former = _latest;
             attempt = _attempt;
             LastError = null;
             _attempt = NewAttempt();
-            Volatile.Write(ref _session, session);
+            Volatile.Write(ref _latest, node);
         }
-        attempt.TrySetResult(client);   // before the handlers run, which may take time
+        attempt.TrySetResult(session);   // before the handlers run, which may take time
         former.Next.TrySetResult(true);
-        client.StateChanged += ReportState;
-        ReportState(client.State);
+        session.StateChanged += ReportState;
+        ReportState(session.State);
     }
 
     private void ReportState(SessionState state) => Callbacks.Call(StateChanged, state);

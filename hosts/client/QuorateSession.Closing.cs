@@ -3,20 +3,17 @@ namespace Quorate;
 // The end of a session from outside, by another process than its owner.
 public sealed partial class QuorateSession
 {
-    /// <summary>
-    /// Gets the 16-byte session password. Any client that knows the session ID and password can resume or close the session.
-    /// </summary>
-    public ReadOnlyMemory<byte> SessionPassword => Ask(static client => client.Password.ToArray());
+    /// <summary>The 16-byte session password. Any client that knows the session ID and password can resume or close the session.</summary>
+    internal ReadOnlyMemory<byte> SessionPassword => Ask(static client => client.Password.ToArray());
 
     /// <summary>Closes another client's session, which immediately deletes its ephemeral znodes.</summary>
     /// <remarks>
     /// Call this method only if you are certain that the owning process has exited. An owner that is still running relies on its locks
     /// until their lease deadline, even though other clients can already acquire them.
     /// </remarks>
-    /// <param name="options">The servers and TLS options. <see cref="QuorateOptions.ConnectTimeout"/> limits how long to retry.</param>
-    /// <param name="session">The owner's <see cref="Session"/>.</param>
+    /// <param name="options">The servers, TLS and credentials. <see cref="QuorateOptions.ConnectTimeout"/> limits the retries.</param>
+    /// <param name="session">The owner's <see cref="Id"/>.</param>
     /// <param name="password">The owner's <see cref="SessionPassword"/>.</param>
-    /// <param name="identities">The arguments to <see cref="AddAuthAsync"/>, for servers that require authentication.</param>
     /// <param name="cancellationToken">A token to cancel the operation.</param>
     /// <returns>
     /// <see langword="true"/> if this call closed the session; <see langword="false"/> if the session no longer exists or the password is
@@ -27,32 +24,23 @@ public sealed partial class QuorateSession
     /// <exception cref="AuthFailedException">
     /// A server rejected an identity or requires authentication. The session expires after its timeout.
     /// </exception>
-    public static async ValueTask<bool> CloseSessionAsync(
-        QuorateOptions options, SessionId session, ReadOnlyMemory<byte> password,
-        IEnumerable<(string Scheme, byte[] Credential)>? identities = null, CancellationToken cancellationToken = default)
+    internal static async ValueTask<bool> CloseSessionAsync(
+        QuorateOptions options, SessionId session, ReadOnlyMemory<byte> password, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         if (session == SessionId.None || password.Length != ConnectResponse.PasswordLength)
             throw new ArgumentException($"Cannot close session {session}. Expected: a nonzero id and a 16-byte password.");
         var closer = new QuorateSession(options);
-        await using var disposing = closer.ConfigureAwait(IsSimulated);
-        closer.StateChanged -= closer.Count;   // the meters count this process's own sessions
-        closer._client.CloseOnly(session, password.Span);
-        foreach (var (scheme, credential) in identities ?? [])
-            _ = closer.Present(scheme, credential);
-        closer.Process(closer.Tick);
-        return await closer.AwaitClose(cancellationToken).ConfigureAwait(IsSimulated);
-    }
-
-    private async Task Present(string scheme, byte[] credential)
-    {
         try
         {
-            await CallTime.WithoutTimeout(() => AddAuthAsync(scheme, credential, CancellationToken.None)).ConfigureAwait(IsSimulated);
+            closer.StateChanged -= closer.Count;   // the meters count this process's own sessions
+            closer._client.CloseOnly(session, password.Span);
+            _ = closer.BeginConnecting();   // the final state of the session tells whether a credential was rejected
+            return await closer.AwaitClose(cancellationToken).ConfigureAwait(IsSimulated);
         }
-        catch (QuorateException)
+        finally
         {
-            // The final state of the session says why.
+            await closer.DisposeAsync().ConfigureAwait(IsSimulated);
         }
     }
 
@@ -67,8 +55,8 @@ public sealed partial class QuorateSession
         }
         catch (TimeoutException)
         {
-            throw new ConnectionLossException(OpCode.CloseSession, null, SilentFolder($"did not close session {Session}") ??
-                $"None of {string.Join(", ", _servers.Servers)} closed session {Session} within " +
+            throw new ConnectionLossException(OpCode.CloseSession, null, SilentFolder($"did not close session {Id}") ??
+                $"None of {string.Join(", ", _servers.Servers)} closed session {Id} within " +
                 $"{_options.ConnectTimeout.TotalSeconds:0.###} s, so it is left to expire.{LastFault} Check the network and TLS.");
         }
     }

@@ -30,7 +30,7 @@ public sealed partial class QuorateSession
     /// </param>
     /// <param name="data">The data to store. Its size is limited by the servers' jute.maxbuffer setting.</param>
     /// <param name="kind">The kind of znode. A container is deleted some time after its last child is removed.</param>
-    /// <param name="acl">The access control list; <see cref="AclRule.Open"/> by default.</param>
+    /// <param name="acl">The access control list; <see cref="QuorateOptions.DefaultAcl"/> by default.</param>
     /// <param name="timeToLive">For the two TTL kinds, how long the znode can remain unmodified and childless before it is deleted.</param>
     /// <param name="cancellationToken">
     /// A token to cancel the wait. If the request has already been sent, the znode may still be created.
@@ -51,11 +51,14 @@ public sealed partial class QuorateSession
             return new(ZnodePath.Read(created.Path, answer.ChrootBytes), created.Stat);
         });
         operation.IsSequential = isSequential;
-        CreateRecords.Write(operation.Writer, _servers.Chroot, path, data.Span, kind, acl, timeToLive);
+        CreateRecords.Write(operation.Writer, _servers.Chroot, path, data.Span, kind, acl ?? DefaultAcl, timeToLive);
         return Begin(operation, cancellationToken);
     }
 
-    /// <summary>Creates a znode and its ancestors if they do not exist. The new znodes are persistent and empty.</summary>
+    /// <summary>
+    /// Creates a znode and its ancestors if they do not exist. The new znodes are persistent and empty, and get
+    /// <see cref="QuorateOptions.DefaultAcl"/>.
+    /// </summary>
     /// <remarks>
     /// Each znode is created by a separate request. If one fails, the ancestors created so far remain, and it is safe to retry.
     /// </remarks>
@@ -141,9 +144,10 @@ public sealed partial class QuorateSession
         BeginPlain(Named(_plainOperations, OpCode.Sync, "/", static (in _, ref _) => default), cancellationToken);
 
     /// <summary>
-    /// Adds an identity to the session. For the digest scheme, the credential is <c>user:password</c>. The client resends the credential
-    /// each time it reconnects.
+    /// Adds an identity to this session only. For the digest scheme, the credential is <c>user:password</c>. The session resends the
+    /// credential each time it reconnects.
     /// </summary>
+    /// <remarks>To authenticate every session of a connection, set <see cref="QuorateOptions.Credential"/> instead.</remarks>
     /// <exception cref="AuthFailedException">The server rejected the credential, and the session is no longer usable.</exception>
     public ValueTask AddAuthAsync(string scheme, ReadOnlyMemory<byte> credential, CancellationToken cancellationToken = default)
     {
@@ -151,8 +155,6 @@ public sealed partial class QuorateSession
         Check("/");
         var operation = _plainOperations.Rent(OpCode.Auth, null, static (in _, ref _) => default);
         RequestRecord.Auth(operation.Writer, Encoding.UTF8.GetBytes(scheme), credential.Span);
-        if (_sessionFile is not null)
-            _presented.Enqueue((scheme, credential.ToArray()));
         return BeginPlain(operation, cancellationToken);
     }
 
@@ -170,7 +172,7 @@ public sealed partial class QuorateSession
     }
 
     /// <summary>Creates a transaction, a group of writes that succeed or fail atomically.</summary>
-    public QuorateTransaction Transaction() => new(new(this), _servers.Chroot);
+    public QuorateTransaction Transaction() => new(new(this), _servers.Chroot, DefaultAcl);
 
     /// <summary>Creates a batch of reads, sent as one request.</summary>
     public QuorateReadBatch ReadBatch() => new(this, _servers.Chroot);
@@ -289,7 +291,7 @@ public sealed partial class QuorateSession
         {
             var ancestor = end < 0 ? path : path[..end];
             var operation = _plainOperations.Rent(op, ancestor, static (in _, ref _) => default, acceptedError: ErrorCode.NodeExists);
-            CreateRecords.Write(operation.Writer, chroot, ancestor, default, kind, null, null);
+            CreateRecords.Write(operation.Writer, chroot, ancestor, default, kind, DefaultAcl, null);
             try
             {
                 await Begin(operation, cancellationToken).ConfigureAwait(IsSimulated);
@@ -297,6 +299,12 @@ public sealed partial class QuorateSession
             catch (NoAuthException problem) when (end >= 0)
             {
                 refusal = problem;   // it may exist already; then try the next one
+            }
+            catch (NoAuthException) when (kind == ZnodeKind.Persistent)
+            {
+                // A server checks the parent's ACL before it looks for the znode, which an operator may have created.
+                if (!await Exists(chroot, ancestor, cancellationToken).ConfigureAwait(IsSimulated))
+                    throw;
             }
             catch (NoNodeException) when (refusal is not null)
             {
@@ -308,6 +316,22 @@ public sealed partial class QuorateSession
             }
             if (end < 0)
                 return;
+        }
+    }
+
+    /// <summary>Returns whether a znode exists, even if this session may not read it.</summary>
+    private async Task<bool> Exists(string chroot, string path, CancellationToken cancellationToken)
+    {
+        var operation = _answers.Rent(OpCode.Exists, path, static (in answer, ref _) => answer.Error == ErrorCode.Ok, ErrorCode.NoNode);
+        ZnodePath.Write(operation.Writer, chroot, path);
+        operation.Writer.Bool(false);
+        try
+        {
+            return await Begin(operation, cancellationToken).ConfigureAwait(IsSimulated);
+        }
+        catch (NoAuthException)
+        {
+            return true;   // only a znode that exists has an ACL
         }
     }
 

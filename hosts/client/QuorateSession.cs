@@ -1,22 +1,24 @@
+using System.Diagnostics.CodeAnalysis;
 using Quorate.Hosts;
 
 namespace Quorate;
 
 /// <summary>
-/// Represents a single session with Quorate or ZooKeeper. Use it for code that is tied to one session; otherwise, use
-/// <see cref="QuorateConnection"/>. The client pipelines requests, reconnects to any server while the session is alive, and restores its
+/// Represents one session of a <see cref="QuorateConnection"/>, which owns it and closes it. Use it for code that is tied to one session,
+/// and for the less common operations. The session pipelines requests, reconnects to any server while it is alive, and restores its
 /// watches. This class is thread-safe.
 /// </summary>
 /// <remarks>
-/// Once the session expires, every call throws <see cref="SessionExpiredException"/>. Open a new session, and do not act on decisions made
-/// in the old one. Paths start with a slash and are relative to the chroot.
+/// Once the session expires, every call throws <see cref="SessionExpiredException"/>. Get the next session from the connection, and do not
+/// act on decisions made in the old one. Paths start with a slash and are relative to the chroot.
 /// <para>
 /// Requests execute in call order, and are queued while the client is disconnected. A request that is in flight when the connection is
 /// lost, or that exceeds <see cref="QuorateOptions.RequestTimeout"/>, fails with <see cref="ConnectionLossException"/>, or with
 /// <see cref="UnknownOutcomeException"/> if it may have been applied.
 /// </para>
 /// </remarks>
-public sealed partial class QuorateSession : IAsyncDisposable
+[SuppressMessage("Design", "CA1001", Justification = "Only the owner may close a session. A borrower would end every lock of the process.")]
+public sealed partial class QuorateSession
 {
     /// <summary>The ticket of the request that closes the session. Every other request has its own ticket.</summary>
     private const int NoTicket = 0;
@@ -78,24 +80,23 @@ public sealed partial class QuorateSession : IAsyncDisposable
         _timer = CreateDeadline(() => Process(Tick));
     }
 
-    /// <summary>Opens a session.</summary>
+    /// <summary>Opens a session. The caller owns it, and must call <see cref="DisposeAsync"/>.</summary>
     /// <exception cref="ArgumentException">
     /// An option is invalid, the chroot does not exist, or the session file cannot be written.
     /// </exception>
+    /// <exception cref="AuthFailedException">A server rejected a credential.</exception>
     /// <exception cref="ConnectionLossException">
     /// No session could be opened within <see cref="QuorateOptions.ConnectTimeout"/>.
     /// </exception>
-    public static async ValueTask<QuorateSession> ConnectAsync(QuorateOptions options, CancellationToken cancellationToken = default)
+    internal static async ValueTask<QuorateSession> ConnectAsync(QuorateOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         var client = new QuorateSession(options);
         try
         {
-            client.Process(client.Tick);
             await client.Open(cancellationToken).ConfigureAwait(IsSimulated);
             client.WriteSessionFile();
-            if (!options.CallerClosesPredecessors)
-                await client.ClosePredecessors(cancellationToken).ConfigureAwait(IsSimulated);
+            await client.ClosePredecessors(cancellationToken).ConfigureAwait(IsSimulated);
             return client;
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -112,7 +113,7 @@ public sealed partial class QuorateSession : IAsyncDisposable
 
     /// <summary>Opens a session with default options.</summary>
     /// <inheritdoc cref="ConnectAsync(QuorateOptions, CancellationToken)"/>
-    public static ValueTask<QuorateSession> ConnectAsync(string connectionString, CancellationToken cancellationToken = default) =>
+    internal static ValueTask<QuorateSession> ConnectAsync(string connectionString, CancellationToken cancellationToken = default) =>
         ConnectAsync(new QuorateOptions { ConnectionString = connectionString }, cancellationToken);
 
     /// <summary>
@@ -131,7 +132,7 @@ public sealed partial class QuorateSession : IAsyncDisposable
     public IPAddress? LocalAddress { get; private set; }
 
     /// <summary>Gets the session ID.</summary>
-    public SessionId Session => Ask(static client => client.Session);
+    public SessionId Id => Ask(static client => client.Session);
 
     /// <summary>Gets the session timeout that the server granted.</summary>
     public TimeSpan SessionTimeout => Ask(static client => client.Timeout);
@@ -144,15 +145,15 @@ public sealed partial class QuorateSession : IAsyncDisposable
     internal Instant FenceAt => _failure is null ? Ask(static client => client.FenceAt) + FenceLead : Instant.Origin;
 
     /// <summary>
-    /// Gets a value indicating whether a ping response proves that the current leader has renewed the session. Quorate servers advertise
-    /// this during the handshake, whereas ZooKeeper followers answer pings locally.
+    /// Whether a ping response proves that the current leader has renewed the session. Quorate servers advertise this during the
+    /// handshake, whereas ZooKeeper followers answer pings locally.
     /// </summary>
-    public bool ArePongsConfirmed => Ask(static client => client.ArePongsConfirmed);
+    internal bool ArePongsConfirmed => Ask(static client => client.ArePongsConfirmed);
 
     /// <summary>The current time of the client's clock, which continues while the computer is suspended.</summary>
     internal Instant Now => NowOf(_transport.Time);
 
-    /// <summary>Gets the clock and timers of the client's transport.</summary>
+    /// <summary>Gets the clock and timers that the session uses.</summary>
     public TimeProvider Time => _transport.Time;
 
     /// <summary>Gets a task that completes with the session's final state: expired, closed, or authentication failed.</summary>
@@ -162,7 +163,8 @@ public sealed partial class QuorateSession : IAsyncDisposable
     /// Closes the session, which deletes its ephemeral znodes and watches. Waits up to <see cref="QuorateOptions.CloseTimeout"/> for the
     /// server to confirm.
     /// </summary>
-    public async ValueTask DisposeAsync()
+    /// <remarks>Deliberately not <see cref="IAsyncDisposable"/>: only code that can open a session can close it.</remarks>
+    internal async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
             return;
@@ -212,14 +214,44 @@ public sealed partial class QuorateSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for a session, and checks the chroot, until the connect timeout.</summary>
+    /// <summary>
+    /// Begins to connect. The kernel keeps the credentials, and sends them first on this and every later connection. Each task has the
+    /// reason why its credential was not accepted; null if it was.
+    /// </summary>
+    private Task<QuorateException?>[] BeginConnecting()
+    {
+        Task<QuorateException?>[] logins;
+        lock (_gate)   // no connection begins before all credentials are submitted
+            logins = [.. _options.Credentials.Select(each => LogIn(each.Scheme, each.Credential))];
+        Process(Tick);
+        return logins;
+    }
+
+    private async Task<QuorateException?> LogIn(string scheme, byte[] credential)
+    {
+        try
+        {
+            await CallTime.WithoutTimeout(() => AddAuthAsync(scheme, credential, CancellationToken.None)).ConfigureAwait(IsSimulated);
+            return null;
+        }
+        catch (QuorateException rejection)
+        {
+            return rejection;
+        }
+    }
+
+    /// <summary>Waits for a session, logs in, and checks the chroot, until the connect timeout.</summary>
     private async Task Open(CancellationToken cancellationToken)
     {
+        var logins = BeginConnecting();
         using var timeout = new CancellationTokenSource(_options.ConnectTimeout, _transport.Time);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
             await _firstConnected.Task.WaitAsync(deadline.Token).ConfigureAwait(IsSimulated);
+            foreach (var login in logins)
+                if (await login.WaitAsync(deadline.Token).ConfigureAwait(IsSimulated) is { } rejection)
+                    throw rejection;
             while (_servers.Chroot.Length > 0)
                 try
                 {
@@ -243,6 +275,8 @@ public sealed partial class QuorateSession : IAsyncDisposable
 
     internal TimeSpan RequestTimeout => _options.RequestTimeout;
 
+    internal IReadOnlyList<AclRule> DefaultAcl => _options.DefaultAcl;
+
     private string? Folder => (_transport as TcpTransport)?.Folder;
 
     private string? SilentFolder(string what) => Folder is not { } folder ? null
@@ -251,15 +285,8 @@ public sealed partial class QuorateSession : IAsyncDisposable
 
     private async Task CheckChroot(CancellationToken cancellationToken)
     {
-        try
-        {
-            if (await ExistsAsync("/", cancellationToken).ConfigureAwait(IsSimulated) is not null)
-                return;
-        }
-        catch (NoAuthException)
-        {
-            return;   // it exists, and znodes below it may have other permissions
-        }
+        if (await Exists(_servers.Chroot, "/", cancellationToken).ConfigureAwait(IsSimulated))
+            return;
         if (!_options.CreateChroot)
             throw new ArgumentException(
                 $"The chroot {_servers.Chroot} of '{_servers}' does not exist. Create it, or let the client do it: CreateChroot = true.");

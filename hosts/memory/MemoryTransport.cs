@@ -5,7 +5,7 @@ using System.Net;
 namespace Quorate.Hosts.Memory;
 
 /// <summary>
-/// Connects a <see cref="QuorateSession"/> to an in-memory cluster. The host name <c>member-2</c> refers to member 2; the port is ignored.
+/// Connects clients to an in-memory cluster. The host name <c>member-2</c> refers to member 2; the port is ignored.
 /// </summary>
 /// <remarks>To partition a single client from the cluster, give it its own transport and call <see cref="CutOff"/>.</remarks>
 public sealed class MemoryTransport : ClientTransport
@@ -25,8 +25,7 @@ public sealed class MemoryTransport : ClientTransport
         ensemble.Add(this);
     }
 
-    /// <inheritdoc/>
-    public override TimeProvider Time => _ensemble.Time.Provider;
+    internal override TimeProvider Time => _ensemble.Time.Provider;
 
     /// <summary>Whether clients have processed all messages from the servers, and no connection is being opened or closed.</summary>
     internal bool IsIdle
@@ -73,10 +72,8 @@ public sealed class MemoryTransport : ClientTransport
             link.Resume();
     }
 
-    /// <inheritdoc/>
-    public override IClientLink Connect(ServerAddress server, ILinkOwner owner)
+    internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
-        ArgumentNullException.ThrowIfNull(owner);
         var link = new Link(this, Find(server), owner);
         lock (_gate)
             _links.Add(link);

@@ -84,8 +84,8 @@ internal static class CommandLines
     /// <summary>Returns the message of an exception without names of the .NET API, which mean nothing to an operator.</summary>
     public static string Reason(this Exception e) => e.Message
         .Replace($" (Parameter '{(e as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal)
-        .Replace(" (AddAuthAsync)", "", StringComparison.Ordinal)
-        .Replace("(AddAuthAsync adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
+        .Replace("(UseTls, Credential)", "(--tls, QUORATE_AUTH)", StringComparison.Ordinal)
+        .Replace("(QuorateOptions.Credential adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
         .Replace(", or let the client do it: CreateChroot = true", " without the chroot: quorate create PATH", StringComparison.Ordinal)
         .Replace(" and QuorateOptions.MaxRequestBytes", "", StringComparison.Ordinal)
         .Replace("TLS, or neither.", "TLS, or neither. With TLS, the server may require a trusted client certificate (--tls-cert); "

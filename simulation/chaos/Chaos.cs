@@ -13,8 +13,8 @@ namespace Quorate.Simulation;
 ///     foreach (var name in (string[])["job-1", "job-2", "job-3"])
 ///         world.Computer(name).Run(async computer =>
 ///         {
-///             await using var client = await computer.ConnectAsync(ensemble);
-///             await RunBatches(client, ledger, computer.Time);
+///             await using var connection = new QuorateConnection(computer.Options(ensemble));
+///             await RunBatches(connection, ledger, computer.Time);
 ///         });
 ///
 ///     await world.StormAsync(Faults.All, TimeSpan.FromMinutes(5));

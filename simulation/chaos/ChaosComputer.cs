@@ -18,8 +18,8 @@ public sealed class ChaosComputer
     public string Name { get; }
 
     /// <summary>
-    /// Gets the machine's clocks and timers. Your code must use this provider, or the equivalent <see cref="QuorateSession.Time"/>, for all
-    /// timestamps and delays.
+    /// Gets the machine's clocks and timers. Your code must use this provider, or the equivalent <see cref="QuorateConnection.Time"/>, for
+    /// all timestamps and delays.
     /// </summary>
     public TimeProvider Time => Started.Time;
 
@@ -61,10 +61,6 @@ public sealed class ChaosComputer
         NewApplication = newApplication;
         _run.WorldThread.HasApplications = true;
     }
-
-    /// <summary>Opens a session, as <see cref="QuorateSession.ConnectAsync(QuorateOptions, CancellationToken)"/> does.</summary>
-    public ValueTask<QuorateSession> ConnectAsync(ChaosEnsemble ensemble, CancellationToken cancellationToken = default) =>
-        QuorateSession.ConnectAsync(Options(ensemble), cancellationToken);
 
     /// <summary>Creates options for a client on this machine. Customize them using a <c>with</c> expression, as in production.</summary>
     public QuorateOptions Options(ChaosEnsemble ensemble)

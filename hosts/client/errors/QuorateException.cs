@@ -68,12 +68,13 @@ public sealed class NoChildrenForEphemeralsException(OpCode operation, string? p
 /// <summary>The exception that is thrown when a znode's access control list does not allow this session to perform the operation.</summary>
 public sealed class NoAuthException(OpCode operation, string? path) : QuorateException(
     ErrorCode.NoAuth, operation, path,
-    $"{operation} on {path} is not permitted for this session's identities (AddAuthAsync adds an identity).");
+    $"{operation} on {path} is not permitted for this session's identities (QuorateOptions.Credential adds an identity).");
 
 /// <summary>The exception that is thrown when an access control list is invalid.</summary>
 public sealed class InvalidAclException(OpCode operation, string? path) : QuorateException(
     ErrorCode.InvalidAcl, operation, path,
-    $"The access control list for {path} is invalid: it is empty, or an entry's id does not match its scheme.");
+    $"The access control list for {path} is invalid: it is empty, an entry's id does not match its scheme, or it grants access to the " +
+    "creator (auth), and the session has no identity.");
 
 /// <summary>The exception that is thrown when an operation would exceed a hard quota or a server limit.</summary>
 public sealed class QuotaExceededException(OpCode operation, string? path)
@@ -85,7 +86,7 @@ public sealed class NoWatcherException(OpCode operation, string? path)
 
 /// <summary>The exception that is thrown when the server rejects a credential. The session is no longer usable.</summary>
 public sealed class AuthFailedException(OpCode operation, string? path) : QuorateException(ErrorCode.AuthFailed, operation, path,
-    "The server rejected a credential (AddAuthAsync): it does not recognize the scheme, or does not accept the credential. " +
+    "The server rejected a credential: it does not recognize the scheme, or does not accept the credential. " +
     "The session is closed. Check the scheme, the user and the password.");
 
 /// <summary>

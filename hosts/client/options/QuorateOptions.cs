@@ -2,110 +2,136 @@ using System.Net.Security;
 
 namespace Quorate;
 
-/// <summary>Provides immutable options for a client.</summary>
-public sealed record QuorateOptions
+/// <summary>
+/// Provides the options of a <see cref="QuorateConnection"/>: its servers, identity, timeouts and service registry. A connection copies
+/// them when it is created. Under the generic host, they are bound from the <c>QuorateClient</c> configuration section.
+/// </summary>
+public sealed partial record QuorateOptions
 {
-    /// <summary>Gets or initializes the servers and the chroot: <c>host:2181,host:2181/chroot</c>.</summary>
-    public required string ConnectionString { get; init; }
+    /// <summary>Gets or sets the servers and the chroot: <c>host:2181,host:2181/chroot</c>. Required.</summary>
+    public string ConnectionString { get; set; } = "";
 
     /// <summary>
-    /// Gets or initializes the session timeout to request. The server may clamp it to its own limits; see
+    /// Gets or sets the digest credential (<c>user:password</c>), or <see langword="null"/> for none. It is sent before any other request,
+    /// in every session and after every reconnect.
+    /// </summary>
+    public string? Credential { get; set; }
+
+    /// <summary>
+    /// Gets or sets the access control list of every znode that the connection creates without an explicit one, including the znodes of
+    /// all recipes and their missing parents. The default is <see cref="AclRule.Open"/>. Existing znodes keep their ACLs.
+    /// </summary>
+    /// <remarks>
+    /// <see cref="AclRule.Creator"/> admits only clients with the same identity. Contenders for a lock must be able to read each other's
+    /// znodes, and the callers of a service must be able to read its instances.
+    /// </remarks>
+    public IReadOnlyList<AclRule> DefaultAcl { get; set; } = AclRule.Open;
+
+    /// <summary>
+    /// Gets or sets a value indicating whether to use TLS with the system's trusted CAs. Setting <see cref="Tls"/> implies TLS.
+    /// </summary>
+    public bool UseTls { get; set; }
+
+    /// <summary>
+    /// Gets or sets the TLS options, for a private CA or a client certificate. <see cref="ClientTls"/> creates them from PEM files. If
+    /// <see langword="null"/>, <see cref="UseTls"/> decides whether TLS is used.
+    /// </summary>
+    public SslClientAuthenticationOptions? Tls { get; set; }
+
+    /// <summary>
+    /// Gets or sets the session timeout to request. The server may clamp it to its own limits; see
     /// <see cref="QuorateSession.SessionTimeout"/>.
     /// </summary>
-    public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Gets or sets the timeout for each attempt to open a session.</summary>
+    public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Gets or initializes how long <see cref="QuorateSession.ConnectAsync(QuorateOptions, CancellationToken)"/> tries to open a session.
-    /// </summary>
-    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
-
-    /// <summary>
-    /// Gets or initializes the timeout for a read or write, including time spent waiting for a connection, or
+    /// Gets or sets the timeout for a read or write, including time spent waiting for a connection, or
     /// <see cref="Timeout.InfiniteTimeSpan"/> for no timeout. A request that times out fails with <see cref="ConnectionLossException"/>, or
     /// with <see cref="UnknownOutcomeException"/> if it is a write that was already sent. The timeout does not apply to waiting for a lock
     /// or an event.
     /// </summary>
-    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Gets or initializes how long <see cref="QuorateSession.DisposeAsync"/> waits for the server to close the session. After that, the
+    /// Gets or sets how long <see cref="QuorateConnection.DisposeAsync"/> waits for the server to close the session. After that, the
     /// session is left to expire.
     /// </summary>
-    public TimeSpan CloseTimeout { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan CloseTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Gets or initializes the maximum clock drift, in parts per million. Lease deadlines are safe only within this bound.
+    /// Gets or sets the maximum clock drift, in parts per million. Lease deadlines are safe only within this bound.
     /// </summary>
-    public int ClockDrift { get; init; } = 1000;
+    public int ClockDrift { get; set; } = 1000;
 
     /// <summary>
-    /// Gets or initializes the maximum number of outstanding requests. Additional requests fail immediately with
+    /// Gets or sets the maximum number of outstanding requests. Additional requests fail immediately with
     /// <see cref="TooManyRequestsException"/>.
     /// </summary>
-    public int MaxOutstandingRequests { get; init; } = 10_000;
+    public int MaxOutstandingRequests { get; set; } = 10_000;
 
     /// <summary>
-    /// Gets or initializes the maximum request size in bytes, which corresponds to the servers' jute.maxbuffer. A larger request fails
+    /// Gets or sets the maximum request size in bytes, which corresponds to the servers' jute.maxbuffer. A larger request fails
     /// without being sent, and the connection stays open.
     /// </summary>
-    public int MaxRequestBytes { get; init; } = 1_048_575;
+    public int MaxRequestBytes { get; set; } = 1_048_575;
 
     /// <summary>
-    /// Gets or initializes the maximum reply size in bytes. The client disconnects from a server that sends a larger reply.
+    /// Gets or sets the maximum reply size in bytes. The client disconnects from a server that sends a larger reply.
     /// </summary>
-    public int MaxReplyBytes { get; init; } = 64 << 20;
+    public int MaxReplyBytes { get; set; } = 64 << 20;
 
     /// <summary>
-    /// Gets or initializes the maximum number of queued events per watch. If the queue overflows, the watch fails and the consumer must
+    /// Gets or sets the maximum number of queued events per watch. If the queue overflows, the watch fails and the consumer must
     /// reread the znodes.
     /// </summary>
-    public int MaxQueuedEvents { get; init; } = 100_000;
+    public int MaxQueuedEvents { get; set; } = 100_000;
 
     /// <summary>
-    /// Gets or initializes a value indicating whether to create the chroot if it does not exist. If <see langword="false"/>, a missing
+    /// Gets or sets a value indicating whether to create the chroot if it does not exist. If <see langword="false"/>, a missing
     /// chroot is an error.
     /// </summary>
-    public bool CreateChroot { get; init; }
+    public bool CreateChroot { get; set; }
 
     /// <summary>
-    /// Gets or initializes a local directory for session files, or <see langword="null"/> for none. When this is set, the session can be
+    /// Gets or sets a local directory for session files, or <see langword="null"/> for none. When this is set, the session can be
     /// closed as soon as this process exits instead of timing out. It is closed by <c>quorate witness</c>, or by the same user's next
     /// process that connects with the same directory. This option takes effect only on Linux. Do not set it if child processes rely on this
     /// session's locks, or if another process will resume the session.
     /// </summary>
-    public string? SessionDirectory { get; init; }
+    public string? SessionDirectory { get; set; }
 
     /// <summary>
-    /// Gets or initializes how long the session stays open after this process exits, to allow for in-flight requests to other systems.
-    /// Applies only with <see cref="SessionDirectory"/>. The maximum is one minute, and the session still expires if its timeout elapses
-    /// first.
+    /// Gets or sets how long the session stays open after this process exits, to allow for in-flight requests to other systems. Applies
+    /// only with <see cref="SessionDirectory"/>. The maximum is one minute, and the session still expires if its timeout elapses first.
     /// </summary>
-    public TimeSpan LockDelay { get; init; }
+    public TimeSpan LockDelay { get; set; }
 
     /// <summary>
-    /// Gets or initializes the callback that receives exceptions thrown by your event handlers. If <see langword="null"/>, they are
+    /// Gets or sets the callback that receives exceptions thrown by your event handlers. If <see langword="null"/>, they are
     /// rethrown on a thread pool thread and terminate the process, like unhandled exceptions in a timer callback.
     /// </summary>
-    public Action<Exception>? CallbackFailed { get; init; }
+    public Action<Exception>? CallbackFailed { get; set; }
+
+    /// <summary>Gets or sets the transport to an in-memory or simulated cluster, or <see langword="null"/> for TCP.</summary>
+    public ClientTransport? Transport { get; set; }
 
     /// <summary>
-    /// Gets or initializes the TLS options, or <see langword="null"/> for plain TCP. <see cref="ClientTls"/> creates them from PEM files.
+    /// Gets or sets the seed used to randomize server order and retry delays, or <see langword="null"/> for a random seed.
     /// </summary>
-    public SslClientAuthenticationOptions? Tls { get; init; }
-
-    /// <summary>Gets or initializes the transport, or <see langword="null"/> for TCP.</summary>
-    public ClientTransport? Transport { get; init; }
-
-    /// <summary>
-    /// Gets or initializes the seed used to randomize server order and retry delays, or <see langword="null"/> for a random seed.
-    /// </summary>
-    public ulong? Seed { get; init; }
+    public ulong? Seed { get; set; }
 
     /// <inheritdoc cref="ClientSettings.AcceptsReadOnly"/>
     internal bool AcceptsReadOnly { get; init; }
 
-    /// <summary>Whether the caller closes the sessions of predecessors, once it has added the identities that this may need.</summary>
-    internal bool CallerClosesPredecessors { get; init; }
+    /// <summary>Credentials of any scheme, which the command line accepts.</summary>
+    internal IReadOnlyList<(string Scheme, byte[] Credential)> OtherCredentials { get; init; } = [];
+
+    /// <summary>Everything that a session presents to each server before its first request.</summary>
+    internal IReadOnlyList<(string Scheme, byte[] Credential)> Credentials =>
+        Credential is null ? OtherCredentials : [("digest", Encoding.UTF8.GetBytes(Credential)), .. OtherCredentials];
 
     /// <summary>Receives the reason of each connection that has failed, as a sentence. Runs inside the client's lock.</summary>
     internal Action<string>? LinkFailed { get; init; }
@@ -113,13 +139,20 @@ public sealed record QuorateOptions
     /// <summary>The longest time that a timer supports, seven weeks. Longer timeouts count as infinite.</summary>
     private static readonly TimeSpan LongestTimer = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
 
-    /// <summary>
-    /// Checks the options that the kernel's client session does not check, and turns timeouts that are too long for a timer into infinite
-    /// ones.
-    /// </summary>
+    /// <summary>Returns the connection string. Unlike the default text of a record, this never reveals the credential.</summary>
+    public override string ToString() => ConnectionString;
+
+    /// <summary>Whether a text has the form of a digest credential.</summary>
+    internal static bool IsCredential(string text) => text.IndexOf(':', StringComparison.Ordinal) >= 1;
+
+    /// <summary>Checks the options, and returns a copy in which timeouts that are too long for a timer are infinite.</summary>
     internal QuorateOptions Validated()
     {
         ArgumentNullException.ThrowIfNull(ConnectionString);
+        Demand(Credential is null || IsCredential(Credential), nameof(Credential), "must have the form user:password");
+        Demand(DefaultAcl is { Count: > 0 }, nameof(DefaultAcl), "must have an entry; AclRule.Creator admits only this identity");
+        Demand(DefaultAcl.All(static rule => rule is { Scheme: not null, Id: not null }), nameof(DefaultAcl), "has an incomplete entry");
+        Demand(SessionTimeout.TotalMilliseconds is > 0 and <= int.MaxValue, nameof(SessionTimeout), "must be positive and at most 24 days");
         Demand(
             ConnectTimeout > TimeSpan.Zero || ConnectTimeout == Timeout.InfiniteTimeSpan, nameof(ConnectTimeout),
             "must be positive or infinite");
@@ -127,20 +160,29 @@ public sealed record QuorateOptions
             RequestTimeout > TimeSpan.Zero || RequestTimeout == Timeout.InfiniteTimeSpan, nameof(RequestTimeout),
             "must be positive or infinite");
         Demand(CloseTimeout >= TimeSpan.Zero || CloseTimeout == Timeout.InfiniteTimeSpan, nameof(CloseTimeout), "must not be negative");
+        Demand(ClockDrift is >= 0 and < 1_000_000, nameof(ClockDrift), "must be between 0 and 999,999");
+        Demand(MaxOutstandingRequests is >= 1 and <= 1 << 30, nameof(MaxOutstandingRequests), "must be between 1 and 1,073,741,824");
+        Demand(MaxRequestBytes >= 1024, nameof(MaxRequestBytes), "must be at least 1024");
         Demand(MaxReplyBytes >= 1024, nameof(MaxReplyBytes), "must be at least 1024");
         Demand(SessionDirectory is not "", nameof(SessionDirectory), "must be a directory path or null");
         Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be between 0 and 1 minute");
         Demand(MaxQueuedEvents >= 1, nameof(MaxQueuedEvents), "must be at least 1");
+        Demand(SuspectTimeout.TotalDays is >= 0 and <= 30, nameof(SuspectTimeout), "must be between 0 and 30 days");
+        _ = ZnodePath.Checked(ServicesRoot);
         return this with
         {
+            DefaultAcl = DefaultAcl.SequenceEqual(AclRule.Open) ? AclRule.Open : [.. DefaultAcl],
             ConnectTimeout = Counted(ConnectTimeout),
             RequestTimeout = Counted(RequestTimeout),
             CloseTimeout = Counted(CloseTimeout),
         };
     }
 
-    internal ClientTransport TransportTo(ConnectionString servers) =>
-        Transport ?? SimulatedTransport ?? InProcessServers.Find(servers.Servers[0]) ?? new TcpTransport(Tls);
+    internal ClientTransport TransportTo(ConnectionString servers)
+    {
+        var tls = UseTls ? Tls ?? new() : Tls;
+        return Transport ?? SimulatedTransport ?? InProcessServers.Find(servers.Servers[0]) ?? new TcpTransport(tls);
+    }
 
     /// <summary>Returns a time that a timer accepts.</summary>
     internal static TimeSpan Counted(TimeSpan span) => span <= LongestTimer ? span : Timeout.InfiniteTimeSpan;

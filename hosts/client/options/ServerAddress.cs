@@ -1,9 +1,9 @@
 namespace Quorate;
 
-/// <summary>Represents the address of a server's client port.</summary>
+/// <summary>The address of a server's client port.</summary>
 /// <param name="Host">A host name or IP address. Host names are resolved on every connection attempt.</param>
 /// <param name="Port">The port, 1 to 65535.</param>
-public readonly record struct ServerAddress(string Host, int Port)
+internal readonly record struct ServerAddress(string Host, int Port)
 {
     /// <inheritdoc/>
     public override string ToString() =>

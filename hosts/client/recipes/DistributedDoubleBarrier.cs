@@ -2,113 +2,132 @@ namespace Quorate;
 
 /// <summary>
 /// Represents a barrier that lets a fixed number of clients start and finish work together. Each client waits for all the others to enter,
-/// and later for all of them to leave. The barrier can be reused for subsequent rounds.
+/// and later for all of them to leave. The barrier can be reused for subsequent rounds. Create one with
+/// <see cref="QuorateConnection.DoubleBarrier"/>.
 /// </summary>
 /// <remarks>
 /// Each client that has entered owns an ephemeral znode under the path. A sibling znode named <c>ready</c> marks a round in progress. A
 /// client proceeds only after a server confirms that <c>ready</c> exists or has been deleted, never on a watch event alone
 /// (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event). A client that arrives during a round waits for the next one.
 /// </remarks>
-/// <param name="client">The session to use. If it expires or is closed, this client leaves the barrier.</param>
-/// <param name="path">The path of the barrier znode.</param>
-/// <param name="participants">The number of clients that start together.</param>
-/// <param name="name">A unique name for this client. By default, one is generated.</param>
-public sealed class DistributedDoubleBarrier(QuorateSession client, string path, int participants, string? name = null)
+public sealed class DistributedDoubleBarrier
 {
     private const string Ready = "ready";
 
-    private readonly string _own = ZnodePath.Child(path, Checked(name) ?? $"party-{client.NewSeed():x16}");
-    private readonly string _ready = ZnodePath.Child(ZnodePath.Checked(path), Ready);
-    private readonly int _participants = participants > 0
-        ? participants
-        : throw new ArgumentOutOfRangeException(nameof(participants), participants, "A barrier needs at least one party.");
-    private Zxid? _round;   // the zxid that began the current round
+    private readonly SessionSource _sessions;
+    private readonly string _path, _ready;
+    private readonly int _participants;
+    private string? _name;   // a generated name is drawn from the first session
+    private (QuorateSession Session, Zxid Round)? _entered;   // a round is known by the zxid that began it
+
+    internal DistributedDoubleBarrier(SessionSource sessions, string path, int participants, string? name)
+    {
+        if (participants <= 0)
+            throw new ArgumentOutOfRangeException(nameof(participants), participants, "A barrier needs at least one party.");
+        _sessions = sessions;
+        _path = ZnodePath.Checked(path);
+        _ready = ZnodePath.Child(path, Ready);
+        _participants = participants;
+        _name = Checked(name);
+    }
+
+    private string Own => ZnodePath.Child(_path, _name!);
 
     /// <summary>
-    /// Enters the barrier and waits for all clients to enter. If the call is cancelled, this client does not remain in the barrier.
+    /// Enters the barrier and waits for all clients to enter. If the call fails or is cancelled, this client does not remain in the
+    /// barrier.
     /// </summary>
     /// <exception cref="NodeExistsException">Another session has entered under the same name.</exception>
-    /// <exception cref="SessionExpiredException">The session has expired or been closed.</exception>
+    /// <exception cref="SessionExpiredException">
+    /// The session has expired or been closed. A round may have begun without this client. Enter again to join the next round.
+    /// </exception>
     public async ValueTask EnterAsync(CancellationToken cancellationToken = default)
     {
-        if (_round is not null)
-            throw new InvalidOperationException($"This party has already entered {path}. Leave before entering again.");
+        if (_entered is not null)
+            throw new InvalidOperationException($"This party has already entered {_path}. Leave before entering again.");
+
+        // The wait does not continue in the next session: the others may have finished, and would never come again.
+        var session = await _sessions.Run(Task.FromResult, cancellationToken).ConfigureAwait(IsSimulated);
+        _name ??= $"party-{session.NewSeed():x16}";
         using var watches = new WatchScope();
         try
         {
-            while (_round is null)
+            while (_entered is null)
             {
-                await UntilOver(round: null, watches, cancellationToken).ConfigureAwait(IsSimulated);
-                var own = await client.CreateOwn(_own, cancellationToken).ConfigureAwait(IsSimulated);
-                _round = await UntilReady(own, watches, cancellationToken).ConfigureAwait(IsSimulated);
+                await UntilOver(session, round: null, watches, cancellationToken).ConfigureAwait(IsSimulated);
+                var own = await session.CreateOwn(Own, cancellationToken).ConfigureAwait(IsSimulated);
+                if (await UntilReady(session, own, watches, cancellationToken).ConfigureAwait(IsSimulated) is { } round)
+                    _entered = (session, round);
             }
         }
         catch
         {
-            _ = client.Abandon(_own);
+            _ = session.Abandon(Own);
             throw;
         }
     }
 
     /// <summary>Leaves the barrier and waits for all clients to leave. This client leaves even if the wait is cancelled.</summary>
-    /// <exception cref="SessionExpiredException">The session has expired or been closed.</exception>
+    /// <exception cref="SessionExpiredException">
+    /// The session in which this client entered has expired or been closed, so the others no longer wait for it.
+    /// </exception>
     public async ValueTask LeaveAsync(CancellationToken cancellationToken = default)
     {
-        var round = _round ?? throw new InvalidOperationException($"This party has not entered {path}, so it cannot leave.");
-        _round = null;
+        var (session, round) = _entered ?? throw new InvalidOperationException($"This party has not entered {_path}, so it cannot leave.");
+        _entered = null;
         try
         {
-            await client.Remove(_own, cancellationToken).ConfigureAwait(IsSimulated);
+            await session.Remove(Own, cancellationToken).ConfigureAwait(IsSimulated);
         }
         catch (OperationCanceledException)
         {
-            _ = client.Abandon(_own);
+            _ = session.Abandon(Own);
             throw;
         }
         using var watches = new WatchScope();
-        await UntilOver(round, watches, cancellationToken).ConfigureAwait(IsSimulated);
+        await UntilOver(session, round, watches, cancellationToken).ConfigureAwait(IsSimulated);
     }
 
     /// <summary>
     /// Waits until a round has ended; if <paramref name="round"/> is null, the current one. The first client to see that all have left ends
     /// the round.
     /// </summary>
-    private async Task UntilOver(Zxid? round, WatchScope watches, CancellationToken cancellationToken)
+    private async Task UntilOver(QuorateSession session, Zxid? round, WatchScope watches, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (ready, ended) = await Watch(Ready, watches, cancellationToken).ConfigureAwait(IsSimulated);
+            var (ready, ended) = await Watch(session, Ready, watches, cancellationToken).ConfigureAwait(IsSimulated);
             if (ready is not { } on || (round is { } ours && on.Czxid != ours))
                 return;
-            var (inside, version) = await Parties(cancellationToken).ConfigureAwait(IsSimulated);
+            var (inside, version) = await Parties(session, cancellationToken).ConfigureAwait(IsSimulated);
             if (inside.Count == 0)
-                await End(version, cancellationToken).ConfigureAwait(IsSimulated);
-            else if (await Watch(inside[0], watches, cancellationToken).ConfigureAwait(IsSimulated) is { Value: not null } first)
+                await End(session, version, cancellationToken).ConfigureAwait(IsSimulated);
+            else if (await Watch(session, inside[0], watches, cancellationToken).ConfigureAwait(IsSimulated) is { Value: not null } first)
                 await TaskWaits.WaitForEitherChange(ended, first.Changed, cancellationToken).ConfigureAwait(IsSimulated);
         }
     }
 
-    private Task<Watched<Stat?>> Watch(string child, WatchScope watches, CancellationToken cancellationToken) =>
-        RecipeRetries.Retry(() => client.WatchExists(ZnodePath.Child(path, child), watches, cancellationToken));
+    private Task<Watched<Stat?>> Watch(QuorateSession session, string child, WatchScope watches, CancellationToken cancellationToken) =>
+        RecipeRetries.Retry(() => session.WatchExists(ZnodePath.Child(_path, child), watches, cancellationToken));
 
     /// <summary>
     /// Waits until a round begins that includes this client. Returns null, after leaving again, if the round began before this client had
     /// entered.
     /// </summary>
-    private async Task<Zxid?> UntilReady(Stat own, WatchScope watches, CancellationToken cancellationToken)
+    private async Task<Zxid?> UntilReady(QuorateSession session, Stat own, WatchScope watches, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (ready, changed) = await Watch(Ready, watches, cancellationToken).ConfigureAwait(IsSimulated);
+            var (ready, changed) = await Watch(session, Ready, watches, cancellationToken).ConfigureAwait(IsSimulated);
             if (ready is { } on && on.Czxid > own.Czxid)
                 return on.Czxid;
             if (ready is not null)
             {
-                await client.Remove(_own, cancellationToken).ConfigureAwait(IsSimulated);
+                await session.Remove(Own, cancellationToken).ConfigureAwait(IsSimulated);
                 return null;
             }
-            if ((await Parties(cancellationToken).ConfigureAwait(IsSimulated)).Names.Count >= _participants)
-                await Begin(cancellationToken).ConfigureAwait(IsSimulated);
+            if ((await Parties(session, cancellationToken).ConfigureAwait(IsSimulated)).Names.Count >= _participants)
+                await Begin(session, cancellationToken).ConfigureAwait(IsSimulated);
             else
                 await changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
         }
@@ -118,12 +137,12 @@ public sealed class DistributedDoubleBarrier(QuorateSession client, string path,
     /// Begins a round. The last client to enter sees the znodes of all others, since its own was created last. The version of the path
     /// counts the rounds.
     /// </summary>
-    private Task Begin(CancellationToken cancellationToken) =>
-        Try(client.Transaction().SetData(path, default).Create(_ready), cancellationToken);
+    private Task Begin(QuorateSession session, CancellationToken cancellationToken) =>
+        Try(session.Transaction().SetData(_path, default).Create(_ready), cancellationToken);
 
     /// <summary>Ends a round that all clients have left, unless another has begun since.</summary>
-    private Task End(int version, CancellationToken cancellationToken) =>
-        Try(client.Transaction().Check(path, version).Delete(_ready), cancellationToken);
+    private Task End(QuorateSession session, int version, CancellationToken cancellationToken) =>
+        Try(session.Transaction().Check(_path, version).Delete(_ready), cancellationToken);
 
     private static async Task Try(QuorateTransaction transaction, CancellationToken cancellationToken)
     {
@@ -138,9 +157,9 @@ public sealed class DistributedDoubleBarrier(QuorateSession client, string path,
     }
 
     /// <summary>Returns the names of the clients inside, in ordinal order, and the version of the path.</summary>
-    private async Task<(List<string> Names, int Version)> Parties(CancellationToken cancellationToken)
+    private async Task<(List<string> Names, int Version)> Parties(QuorateSession session, CancellationToken cancellationToken)
     {
-        var (children, stat) = await RecipeRetries.Retry(() => client.GetChildrenAsync(path, cancellationToken))
+        var (children, stat) = await RecipeRetries.Retry(() => session.GetChildrenAsync(_path, cancellationToken))
             .ConfigureAwait(IsSimulated);
         return ([.. children.Where(static name => name != Ready).Order(StringComparer.Ordinal)], stat.Version);
     }

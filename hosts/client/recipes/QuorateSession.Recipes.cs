@@ -8,27 +8,11 @@ public sealed partial class QuorateSession
     private SeededRandom? _recipeRandom;
     private bool _isClosing;   // the session is being closed; for recipes it has ended
 
-    /// <summary>Creates a leader election in which candidates lead one at a time, in request order.</summary>
-    /// <param name="path">The znode under which contenders queue. It is created if necessary and must not be the root.</param>
-    /// <param name="options">The queue options, for example to interoperate with other client libraries.</param>
-    public LeaderElection Election(string path, LeaseOptions? options = null) => new(Queue(path, options));
+    /// <summary>Creates an election that ends with this session.</summary>
+    internal LeaderElection Election(string path, LeaseOptions? options = null) => new(Contenders(path, options));
 
-    /// <summary>Creates an exclusive, non-reentrant lock that is granted in request order.</summary>
-    /// <inheritdoc cref="Election"/>
-    public DistributedLock Lock(string path, LeaseOptions? options = null) => new(Queue(path, options));
-
-    /// <summary>Creates a non-reentrant lock that allows one writer or multiple readers and is granted in request order.</summary>
-    /// <inheritdoc cref="Election"/>
-    public DistributedReadWriteLock ReadWriteLock(string path, LeaseOptions? options = null) => new(Queue(path, options));
-
-    /// <summary>
-    /// Creates a semaphore with a fixed number of permits, granted in request order. Semaphores that share a path but have different permit
-    /// counts are mutually exclusive.
-    /// </summary>
-    /// <param name="path">The znode under which contenders queue. It is created if necessary and must not be the root.</param>
-    /// <param name="permits">The number of permits.</param>
-    /// <param name="options">The data and access control list for the znodes. The layout cannot be changed.</param>
-    public DistributedSemaphore Semaphore(string path, int permits, LeaseOptions? options = null) => new(Queue(path, options), permits);
+    /// <summary>Creates a lock that ends with this session.</summary>
+    internal DistributedLock Lock(string path, LeaseOptions? options = null) => new(Contenders(path, options));
 
     /// <summary>Starts a recipe. Its first step runs before the call returns.</summary>
     internal void Start(ContenderHandle run)
@@ -67,7 +51,7 @@ public sealed partial class QuorateSession
         }
     }
 
-    private ContenderQueue Queue(string path, LeaseOptions? options) => new(new(this), path, options);
+    private ContenderQueue Contenders(string path, LeaseOptions? options) => new(new(this), path, options);
 
     /// <summary>When the next timer of a recipe is due.</summary>
     private Instant RecipesDue => _runs.DueAt(_client.FenceAt);

@@ -22,29 +22,29 @@ internal static class RecipeRetries
 
     /// <summary>Returns the children of a znode that need not exist, and watches for their first change.</summary>
     public static async Task<Watched<IReadOnlyList<string>>> WatchChildrenOrCreation(
-        this QuorateSession client, string path, WatchScope? scope, CancellationToken cancellationToken)
+        this QuorateSession session, string path, WatchScope? scope, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
-                var (children, changed) = await client.WatchChildren(path, scope, cancellationToken).ConfigureAwait(IsSimulated);
+                var (children, changed) = await session.WatchChildren(path, scope, cancellationToken).ConfigureAwait(IsSimulated);
                 return new(children.Names, changed);
             }
             catch (NoNodeException)
             {
-                var (stat, created) = await client.WatchExists(path, scope, cancellationToken).ConfigureAwait(IsSimulated);
+                var (stat, created) = await session.WatchExists(path, scope, cancellationToken).ConfigureAwait(IsSimulated);
                 if (stat is null)
                     return new([], created);
             }
     }
 
     /// <summary>Deletes a znode that only this session deletes. It may be gone already.</summary>
-    public static async Task Remove(this QuorateSession client, string path, CancellationToken cancellationToken)
+    public static async Task Remove(this QuorateSession session, string path, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
-                await CallTime.WithoutTimeout(() => client.DeleteAsync(path, cancellationToken: cancellationToken))
+                await CallTime.WithoutTimeout(() => session.DeleteAsync(path, cancellationToken: cancellationToken))
                     .ConfigureAwait(IsSimulated);
                 return;
             }
@@ -62,13 +62,13 @@ internal static class RecipeRetries
     /// Deletes an ephemeral znode of this session that is no longer needed. Its create request may have been cancelled and may still be
     /// carried out. The caller need not wait: without a connection the znode is deleted after the reconnect, or when the session ends.
     /// </summary>
-    public static async Task Abandon(this QuorateSession client, string path)
+    public static async Task Abandon(this QuorateSession session, string path)
     {
         try
         {
-            if (await Retry(() => client.ExistsAsync(path)).ConfigureAwait(IsSimulated) is { } stat
-                && stat.EphemeralOwner == client.Session)
-                await client.Remove(path, CancellationToken.None).ConfigureAwait(IsSimulated);
+            if (await Retry(() => session.ExistsAsync(path)).ConfigureAwait(IsSimulated) is { } stat
+                && stat.EphemeralOwner == session.Id)
+                await session.Remove(path, CancellationToken.None).ConfigureAwait(IsSimulated);
         }
         catch (Exception problem) when (problem is QuorateException or ObjectDisposedException)
         {
@@ -78,20 +78,20 @@ internal static class RecipeRetries
 
     /// <summary>Creates an ephemeral znode. It also succeeds if an attempt of this session with an unknown outcome has made it.</summary>
     /// <exception cref="NodeExistsException">Another session owns a znode at the path.</exception>
-    public static async Task<Stat> CreateOwn(this QuorateSession client, string path, CancellationToken cancellationToken)
+    public static async Task<Stat> CreateOwn(this QuorateSession session, string path, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
                 var creating =
-                    CallTime.WithoutTimeout(() => client.CreateBelowContainers(path, default, ZnodeKind.Ephemeral, cancellationToken));
+                    CallTime.WithoutTimeout(() => session.CreateBelowContainers(path, default, ZnodeKind.Ephemeral, cancellationToken));
                 return (await creating.ConfigureAwait(IsSimulated)).Stat;
             }
             catch (NodeExistsException)
             {
-                if (await Retry(() => client.ExistsAsync(path, cancellationToken)).ConfigureAwait(IsSimulated) is not { } stat)
+                if (await Retry(() => session.ExistsAsync(path, cancellationToken)).ConfigureAwait(IsSimulated) is not { } stat)
                     continue;
-                if (stat.EphemeralOwner != client.Session)
+                if (stat.EphemeralOwner != session.Id)
                     throw;
                 return stat;
             }
@@ -103,25 +103,26 @@ internal static class RecipeRetries
 
     /// <summary>Creates a znode. Missing ancestors become containers, which the servers delete some time after their last child.</summary>
     public static async Task<CreatedZnode> CreateBelowContainers(
-        this QuorateSession client, string path, ReadOnlyMemory<byte> data, ZnodeKind kind, CancellationToken cancellationToken)
+        this QuorateSession session, string path, ReadOnlyMemory<byte> data, ZnodeKind kind, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
-                return await client.CreateAsync(path, data, kind, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
+                return await session.CreateAsync(path, data, kind, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
             }
             catch (NoNodeException)
             {
-                await client.EnsureContainers(ZnodePath.Parent(path), cancellationToken).ConfigureAwait(IsSimulated);
+                await session.EnsureContainers(ZnodePath.Parent(path), cancellationToken).ConfigureAwait(IsSimulated);
             }
     }
 
     /// <summary>Returns the names of the children; an empty list if the znode does not exist.</summary>
-    public static async Task<IReadOnlyList<string>> ListOrNone(this QuorateSession client, string path, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<string>> ListOrNone(
+        this QuorateSession session, string path, CancellationToken cancellationToken)
     {
         try
         {
-            return (await Retry(() => client.GetChildrenAsync(path, cancellationToken)).ConfigureAwait(IsSimulated)).Names;
+            return (await Retry(() => session.GetChildrenAsync(path, cancellationToken)).ConfigureAwait(IsSimulated)).Names;
         }
         catch (NoNodeException)
         {

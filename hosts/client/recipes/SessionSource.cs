@@ -1,26 +1,26 @@
 namespace Quorate;
 
-/// <summary>The sessions in which a recipe works: the single session of a client, or all sessions of a connection.</summary>
+/// <summary>The sessions in which a recipe works: the single session that it was given, or all sessions of a connection.</summary>
 internal sealed class SessionSource
 {
-    private readonly QuorateSession? _client;
+    private readonly QuorateSession? _session;
 
-    public SessionSource(QuorateSession client) => _client = client ?? throw new ArgumentNullException(nameof(client));
+    public SessionSource(QuorateSession session) => _session = session ?? throw new ArgumentNullException(nameof(session));
 
     public SessionSource(QuorateConnection connection) => Connection = connection ?? throw new ArgumentNullException(nameof(connection));
 
     /// <summary>The connection; null for a single session.</summary>
     public QuorateConnection? Connection { get; }
 
-    public TimeProvider Time => _client?.Time ?? Connection!.Time;
+    public TimeProvider Time => _session?.Time ?? Connection!.Time;
 
-    public TimeSpan SessionTimeout => _client?.SessionTimeout ?? Connection!.Options.SessionTimeout;
+    public TimeSpan SessionTimeout => _session?.SessionTimeout ?? Connection!.Options.SessionTimeout;
 
     /// <summary>Runs an operation of a recipe. On a connection, it starts again in the next session if its session ends.</summary>
     /// <param name="operation">The operation. If it fails because its session has ended, it must have left no lasting change.</param>
     /// <param name="cancellationToken">Cancels the wait for a session.</param>
     public Task<T> Run<T>(Func<QuorateSession, Task<T>> operation, CancellationToken cancellationToken) =>
-        _client is null ? RunAcrossSessions(operation, cancellationToken) : operation(_client);
+        _session is null ? RunAcrossSessions(operation, cancellationToken) : operation(_session);
 
     /// <summary>Runs an operation as <see cref="Run"/> does, but one that waits for no lock or event, and so can time out.</summary>
     /// <param name="op">What the operation does, for the error.</param>
@@ -32,12 +32,12 @@ internal sealed class SessionSource
     public async Task<T> Call<T>(
         OpCode op, string path, Func<QuorateSession, CancellationToken, Task<T>> operation, CancellationToken cancellationToken)
     {
-        var timeout = _client?.RequestTimeout ?? Connection!.RequestTimeout;
+        var timeout = _session?.RequestTimeout ?? Connection!.RequestTimeout;
         using var late = new CancellationTokenSource(timeout, Time);
         using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            return await Run(client => operation(client, givenUp.Token), givenUp.Token).ConfigureAwait(IsSimulated);
+            return await Run(session => operation(session, givenUp.Token), givenUp.Token).ConfigureAwait(IsSimulated);
         }
         catch (OperationCanceledException ended) when (ended.CancellationToken == givenUp.Token)
         {
@@ -48,14 +48,14 @@ internal sealed class SessionSource
 
     /// <summary>Sends a request of the application. Unlike <see cref="Run"/>, it fails if an attempt to open a session does.</summary>
     public ValueTask<T> Request<T>(OpCode op, string path, Func<QuorateSession, ValueTask<T>> send, CancellationToken cancellationToken) =>
-        _client is null ? Connection!.Request(op, path, send, cancellationToken) : send(_client);
+        _session is null ? Connection!.Request(op, path, send, cancellationToken) : send(_session);
 
     private async Task<T> RunAcrossSessions<T>(Func<QuorateSession, Task<T>> operation, CancellationToken cancellationToken)
     {
-        await foreach (var client in Connection!.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
+        await foreach (var session in Connection!.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
             try
             {
-                return await operation(client).ConfigureAwait(IsSimulated);
+                return await operation(session).ConfigureAwait(IsSimulated);
             }
             catch (Exception ended) when (ended is SessionExpiredException or ObjectDisposedException)
             {

@@ -5,17 +5,17 @@ internal sealed class WatchScope : IDisposable
 {
     private readonly HashSet<(QuorateSession Client, QuorateSession.WatchKey Key)> _watches = [];
 
-    public void Add(QuorateSession client, QuorateSession.WatchKey key)
+    public void Add(QuorateSession session, QuorateSession.WatchKey key)
     {
-        if (_watches.Add((client, key)))
-            client.AddWatchUser(key);
+        if (_watches.Add((session, key)))
+            session.AddWatchUser(key);
     }
 
     /// <summary>Removes the watches that have not fired and have no other user. Does not wait for the server.</summary>
     public void Dispose()
     {
-        foreach (var (client, key) in _watches)
-            client.RemoveWatchUser(key);
+        foreach (var (session, key) in _watches)
+            session.RemoveWatchUser(key);
         _watches.Clear();
     }
 }

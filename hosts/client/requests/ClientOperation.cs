@@ -58,7 +58,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     private ReplyReader<T> _reader = null!;
     private CancellationTokenRegistration _registration;
     private CancellationToken _cancel;
-    private QuorateSession? _client;
+    private QuorateSession? _session;
     private Exception? _problem;
     private T _result = default!;
     private ErrorCode _accepted;
@@ -91,11 +91,11 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     }
 
     /// <summary>Lets <paramref name="cancel"/> end the caller's wait. Returns the token for the caller's ValueTask.</summary>
-    public short Register(QuorateSession client, CancellationToken cancel)
+    public short Register(QuorateSession session, CancellationToken cancel)
     {
         if (cancel.CanBeCanceled)
         {
-            _client = client;
+            _session = session;
             _cancel = cancel;
             _registration = cancel.UnsafeRegister(static operation => ((ClientOperation<T>)operation!).GiveUp(), this);
         }
@@ -155,7 +155,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     private void GiveUp()
     {
         if (Interlocked.Exchange(ref _isCompleted, 1) == 0)
-            _client!.Deliver(new CancelledCompletion(this));
+            _session!.Deliver(new CancelledCompletion(this));
     }
 
     private void CompleteCancelled() => _core.SetException(new OperationCanceledException(
@@ -168,7 +168,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
         _registration.Dispose();   // waits for a GiveUp that is running
         _registration = default;
         _cancel = default;
-        _client = null;
+        _session = null;
         _problem = null;
         _result = default!;
         Granted = null;

@@ -16,15 +16,12 @@ internal static class CreateRecords
     }
 
     public static void Write(
-        JuteWriter writer, string chroot, string path, ReadOnlySpan<byte> data, ZnodeKind kind, IReadOnlyList<AclRule>? acl,
+        JuteWriter writer, string chroot, string path, ReadOnlySpan<byte> data, ZnodeKind kind, IReadOnlyList<AclRule> acl,
         TimeSpan? timeToLive)
     {
         ZnodePath.Write(writer, chroot, path);
         writer.Buffer(data);
-        if (acl is null)
-            writer.Raw(AclList.Open);
-        else
-            WriteAcl(writer, acl);
+        WriteAcl(writer, acl);
         writer.Int((int)kind);
         if (timeToLive is { } life)
             writer.Long((long)life.TotalMilliseconds);
@@ -32,6 +29,11 @@ internal static class CreateRecords
 
     public static void WriteAcl(JuteWriter writer, IReadOnlyList<AclRule> acl)
     {
+        if (ReferenceEquals(acl, AclRule.Open))
+        {
+            writer.Raw(AclList.Open);   // the usual create allocates nothing
+            return;
+        }
         writer.Int(acl.Count);
         foreach (var rule in acl)
         {

@@ -5,7 +5,6 @@ namespace Quorate;
 // The client's part in QuorateOptions.SessionDirectory: its own file, and those of its predecessors.
 public sealed partial class QuorateSession
 {
-    private readonly ConcurrentQueue<(string Scheme, byte[] Credential)> _presented = new();
     private string? _sessionFile;
 
     /// <summary>Whether the session has a file. Servers in this process end with it, and a simulation must not touch real files.</summary>
@@ -16,7 +15,7 @@ public sealed partial class QuorateSession
     /// Closes the sessions that dead processes of this user had with these servers. Waits for that, so that the caller finds their locks
     /// free, but not for a lock delay, and for at most <see cref="QuorateOptions.CloseTimeout"/>.
     /// </summary>
-    internal async Task ClosePredecessors(CancellationToken cancellationToken)
+    private async Task ClosePredecessors(CancellationToken cancellationToken)
     {
         if (!UsesSessionDirectory)
             return;
@@ -28,7 +27,7 @@ public sealed partial class QuorateSession
                 using var session = status.User == Linux.User() ? new WatchedSession(path, status, scope, _servers.Servers) : null;
                 if (session?.IsProvenDead() != true)
                     continue;
-                var closing = session.CloseAsync(_options with { ConnectTimeout = SessionTimeout }, _presented, CancellationToken.None);
+                var closing = session.CloseAsync(_options with { ConnectTimeout = SessionTimeout }, CancellationToken.None);
                 if (session.File.LockDelay == TimeSpan.Zero)
                     closings.Add(closing);
             }
@@ -45,7 +44,7 @@ public sealed partial class QuorateSession
         try
         {
             if (UsesSessionDirectory)
-                _sessionFile = new SessionFile(_servers.Servers, Session, SessionPassword, Linux.Self(), _options.LockDelay)
+                _sessionFile = new SessionFile(_servers.Servers, Id, SessionPassword, Linux.Self(), _options.LockDelay)
                     .WriteTo(_options.SessionDirectory!);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -21,7 +21,6 @@ internal sealed class SessionWitness
     private readonly string _folder;
     private readonly QuorateOptions _options;
     private readonly IReadOnlyList<ServerAddress> _servers;
-    private readonly (string Scheme, byte[] Credential)[] _identities;
     private readonly Action<string> _log;
     private readonly ProcessScope _scope = Linux.Self().Scope;
     private readonly Dictionary<(string Path, Linux.FileStatus Status), WatchedSession> _watched = [];
@@ -31,21 +30,18 @@ internal sealed class SessionWitness
     /// <summary>Creates a witness, and its folder if that does not exist.</summary>
     /// <param name="folder">The <see cref="QuorateOptions.SessionDirectory"/> of the clients.</param>
     /// <param name="options">
-    /// TLS, and in <see cref="QuorateOptions.ConnectTimeout"/> how long to try to close a session. The files of other users may lead only
-    /// to the servers of the connection string; those of this user may lead to any.
+    /// TLS, the credentials, and in <see cref="QuorateOptions.ConnectTimeout"/> how long to try to close a session. The files of other
+    /// users may lead only to the servers of the connection string; those of this user may lead to any.
     /// </param>
-    /// <param name="identities">Arguments for <see cref="QuorateSession.AddAuthAsync"/>, for servers that demand an identity.</param>
     /// <param name="log">Gets a line for each file that is ignored and each process that has ended, on any thread.</param>
     /// <exception cref="IOException">The folder cannot be created, or /proc does not show this process.</exception>
     /// <exception cref="UnauthorizedAccessException">This user may not create or list the folder.</exception>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
-    public SessionWitness(
-        string folder, QuorateOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, Action<string> log)
+    public SessionWitness(string folder, QuorateOptions options, Action<string> log)
     {
         ArgumentNullException.ThrowIfNull(options);
         _folder = Path.GetFullPath(folder);
         _options = options.Validated();
-        _identities = [.. identities];
         _log = log;
         _servers = ConnectionString.Parse(options.ConnectionString).Servers;
         SessionFile.CreateFolder(_folder);
@@ -115,7 +111,7 @@ internal sealed class SessionWitness
 
     private async Task Close(WatchedSession session, CancellationToken cancellationToken)
     {
-        var result = await session.CloseAsync(_options, _identities, cancellationToken).ConfigureAwait(false);
+        var result = await session.CloseAsync(_options, cancellationToken).ConfigureAwait(false);
         Log($"Process {session.File.Owner.Pid} has exited. Its session {session.File.Session} {result}");
     }
 

@@ -71,8 +71,7 @@ internal sealed class WatchedSession : IDisposable
     }
 
     /// <summary>Closes the session of a dead owner after its lock delay, and deletes the file. Returns the result in words.</summary>
-    public async Task<string> CloseAsync(
-        QuorateOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, CancellationToken cancellationToken)
+    public async Task<string> CloseAsync(QuorateOptions options, CancellationToken cancellationToken)
     {
         await Task.Delay(File.LockDelay, cancellationToken).ConfigureAwait(false);
         // Only a look after the death shows that the owner has not deleted the file, to hand its session to another process.
@@ -81,7 +80,7 @@ internal sealed class WatchedSession : IDisposable
         try
         {
             options = options with { ConnectionString = string.Join(',', File.Servers) };
-            var closed = await QuorateSession.CloseSessionAsync(options, File.Session, File.Password, identities, cancellationToken)
+            var closed = await QuorateSession.CloseSessionAsync(options, File.Session, File.Password, cancellationToken)
                 .ConfigureAwait(false);
             SessionFile.Delete(_path);
             return closed ? "was closed." : "had already ended.";

@@ -4,13 +4,13 @@ namespace Quorate;
 /// <remarks>Chain the reads, then call <see cref="ReadAsync"/> once. This class is not thread-safe.</remarks>
 public sealed class QuorateReadBatch
 {
-    private readonly QuorateSession _client;
+    private readonly QuorateSession _session;
     private readonly Arena _record = new();
     private readonly List<(OpCode Op, string Path)> _operations = [];
     private readonly string _chroot;
     private bool _isSent;
 
-    internal QuorateReadBatch(QuorateSession client, string chroot) => (_client, _chroot) = (client, chroot);
+    internal QuorateReadBatch(QuorateSession session, string chroot) => (_session, _chroot) = (session, chroot);
 
     /// <summary>Adds an operation that reads a znode's data and Stat.</summary>
     public QuorateReadBatch GetData(string path) => Add(OpCode.GetData, path);
@@ -29,7 +29,7 @@ public sealed class QuorateReadBatch
         if (_operations.Count == 0)
             return [];
         MultiHeader.WriteEnd(new(_record));
-        var results = await _client.ReadAsync(_record.Written, cancellationToken).ConfigureAwait(IsSimulated);
+        var results = await _session.ReadAsync(_record.Written, cancellationToken).ConfigureAwait(IsSimulated);
         for (var i = 0; i < Math.Min(results.Count, _operations.Count); i++)
             results[i].Asked(_operations[i].Op, _operations[i].Path);
         return results.Count == _operations.Count ? results : throw ClientErrors.Undecodable(OpCode.MultiRead, null, null);

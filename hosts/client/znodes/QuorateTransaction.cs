@@ -11,19 +11,26 @@ public sealed class QuorateTransaction
     private readonly Arena _record = new(256, 64 << 10);
     private readonly List<(OpCode Op, string Path, bool IsSequential)> _operations = [];
     private readonly string _chroot;
+    private readonly IReadOnlyList<AclRule> _defaultAcl;
     private ContenderHandle? _requiredLock;
     private bool _isSent;
 
-    internal QuorateTransaction(SessionSource sessions, string chroot) => (_sessions, _chroot) = (sessions, chroot);
+    internal QuorateTransaction(SessionSource sessions, string chroot, IReadOnlyList<AclRule> defaultAcl)
+    {
+        _sessions = sessions;
+        _chroot = chroot;
+        _defaultAcl = defaultAcl;
+    }
 
     /// <summary>Adds an operation that creates a znode. Its result contains the path, including any sequence number.</summary>
+    /// <remarks>If <paramref name="acl"/> is <see langword="null"/>, the znode gets <see cref="QuorateOptions.DefaultAcl"/>.</remarks>
     public QuorateTransaction Create(
         string path, ReadOnlyMemory<byte> data = default, ZnodeKind kind = ZnodeKind.Persistent, IReadOnlyList<AclRule>? acl = null,
         TimeSpan? timeToLive = null)
     {
         var isSequential = kind is ZnodeKind.PersistentSequential or ZnodeKind.EphemeralSequential or ZnodeKind.PersistentSequentialTtl;
         var writer = Add(CreateRecords.OperationOf(kind, timeToLive), path, isSequential);
-        CreateRecords.Write(writer, _chroot, path, data.Span, kind, acl, timeToLive);
+        CreateRecords.Write(writer, _chroot, path, data.Span, kind, acl ?? _defaultAcl, timeToLive);
         return this;
     }
 
@@ -63,8 +70,8 @@ public sealed class QuorateTransaction
         if (_operations.Count > NamedPathsMax)
             paths += $" and {_operations.Count - NamedPathsMax} more";
         var results = await _sessions.Request(
-            OpCode.Multi, paths, client => client.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken), cancellationToken)
-            .ConfigureAwait(IsSimulated);
+            OpCode.Multi, paths, session => session.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken),
+            cancellationToken).ConfigureAwait(IsSimulated);
         for (var i = 0; i < results.Count; i++)
             if (results[i].Error is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency))
                 throw new TransactionFailedException(

@@ -26,14 +26,15 @@ public readonly record struct ZnodeAcl(IReadOnlyList<AclRule> Entries, Stat Stat
 /// <param name="Id">The identity, in the scheme's format.</param>
 public readonly record struct AclRule(Permissions Permissions, string Scheme, string Id)
 {
-    /// <summary>Gets an ACL that grants all permissions to everyone. This is the default for new znodes.</summary>
+    /// <summary>Gets an ACL that grants all permissions to everyone. It is the initial <c>DefaultAcl</c> of a connection.</summary>
     public static IReadOnlyList<AclRule> Open { get; } = [new(Permissions.All, "world", "anyone")];
 
     /// <summary>Gets an ACL that grants read permission to everyone.</summary>
     public static IReadOnlyList<AclRule> ReadOnly { get; } = [new(Permissions.Read, "world", "anyone")];
 
     /// <summary>
-    /// Gets an ACL that grants all permissions to the identities that the creator added with AddAuthAsync, and none to anyone else.
+    /// Gets an ACL that grants all permissions to the creator's identities, which come from its credential and its client certificate, and
+    /// none to anyone else.
     /// </summary>
     public static IReadOnlyList<AclRule> Creator { get; } = [new(Permissions.All, "auth", "")];
 }

@@ -15,12 +15,12 @@ namespace Quorate;
 /// </remarks>
 public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
 {
-    private readonly QuorateSession _client;
+    private readonly QuorateSession _session;
     private readonly Channel<ZnodeEvent> _events = Channel.CreateUnbounded<ZnodeEvent>();
     private readonly int _eventsMax;
 
-    internal ZnodeWatch(QuorateSession client, string path, string absolute, bool isRecursive, int eventsMax) =>
-        (_client, Path, Absolute, IsRecursive, _eventsMax) = (client, path, absolute, isRecursive, eventsMax);
+    internal ZnodeWatch(QuorateSession session, string path, string absolute, bool isRecursive, int eventsMax) =>
+        (_session, Path, Absolute, IsRecursive, _eventsMax) = (session, path, absolute, isRecursive, eventsMax);
 
     /// <summary>Gets the path of the znode.</summary>
     public string Path { get; }
@@ -55,7 +55,7 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _events.Writer.TryComplete();
-        await _client.RemoveAsync(this).ConfigureAwait(IsSimulated);
+        await _session.RemoveAsync(this).ConfigureAwait(IsSimulated);
     }
 
     internal ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken) => _events.Reader.WaitToReadAsync(cancellationToken);

@@ -10,9 +10,9 @@ internal sealed class ConnectionHealthCheck(QuorateConnection connection) : IHea
         connection.Open();
         return Task.FromResult(connection.Current switch
         {
-            { State: SessionState.Connected } client => HealthCheckResult.Healthy($"Session {client.Session} is connected."),
+            { State: SessionState.Connected } client => HealthCheckResult.Healthy($"Session {client.Id} is connected."),
             { State: SessionState.Suspended } client => HealthCheckResult.Degraded(
-                $"The connection was lost. Session {client.Session} may still be alive; the client is reconnecting."),
+                $"The connection was lost. Session {client.Id} may still be alive; the client is reconnecting."),
             _ => new(context.Registration.FailureStatus,
                 $"There is no session. {connection.LastError?.Message ?? "The client is opening one."}", connection.LastError),
         });

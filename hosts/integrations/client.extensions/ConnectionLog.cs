@@ -14,6 +14,12 @@ internal static partial class ConnectionLog
         connection.AttemptFailed += problem => Failed(logger, problem.Message);
     }
 
+    public static void Attach(ServiceRegistry registry, ILogger logger)
+    {
+        registry.CacheFailed = message => CacheFailed(logger, message);
+        registry.EntryUnreadable = (path, reason) => EntryUnreadable(logger, path, reason);
+    }
+
     /// <summary>Logs an exception that a callback of the application has thrown. It must not end the application.</summary>
     public static void CallbackFailed(ILogger logger, Exception problem)
     {
@@ -27,13 +33,13 @@ internal static partial class ConnectionLog
         }
     }
 
-    private static void LogState(ILogger logger, SessionState state, QuorateSession? client)
+    private static void LogState(ILogger logger, SessionState state, QuorateSession? current)
     {
-        var session = client?.Session ?? SessionId.None;
+        var session = current?.Id ?? SessionId.None;
         switch (state)
         {
             case SessionState.Connected:
-                Connected(logger, session, client?.SessionTimeout.TotalSeconds ?? 0);
+                Connected(logger, session, current?.SessionTimeout.TotalSeconds ?? 0);
                 break;
             case SessionState.Suspended:
                 Suspended(logger, session);
@@ -73,8 +79,8 @@ internal static partial class ConnectionLog
     private static partial void Threw(ILogger logger, Exception problem);
 
     [LoggerMessage(15, LogLevel.Warning, "Ignoring the instance {Path}. {Reason} Check its application and QuorateClient:ServicesLayout.")]
-    public static partial void EntryUnreadable(ILogger logger, string path, string reason);
+    private static partial void EntryUnreadable(ILogger logger, string path, string reason);
 
     [LoggerMessage(8, LogLevel.Warning, "{Problem}")]
-    public static partial void CacheFailed(ILogger logger, string problem);
+    private static partial void CacheFailed(ILogger logger, string problem);
 }

@@ -10,13 +10,13 @@ namespace Quorate;
 internal sealed record ConnectionRegistration(string? Key)
 {
     /// <summary>Adds the services. Further calls for the same key only change the options.</summary>
-    public void AddTo(IServiceCollection services, string connectionName, Action<QuorateClientOptions>? configure)
+    public void AddTo(IServiceCollection services, string connectionName, Action<QuorateOptions>? configure)
     {
-        var options = services.AddOptions<QuorateClientOptions>(Key);
+        var options = services.AddOptions<QuorateOptions>(Key);
         if (!services.Any(service => !service.IsKeyedService && Equals(service.ImplementationInstance)))
         {
-            options.Configure<IServiceProvider>((read, provider) => read.Read(provider.GetService<IConfiguration>(), connectionName))
-                .ValidateOnStart();
+            options.ValidateOnStart().Configure<IServiceProvider>(
+                (bound, provider) => OptionsBinding.Bind(bound, provider.GetService<IConfiguration>(), connectionName));
             AddConnection(services.AddSingleton(this));
             AddDiagnostics(services);
         }
@@ -29,14 +29,14 @@ internal sealed record ConnectionRegistration(string? Key)
             ? "The application has no connection to Quorate. Call builder.AddQuorateClient(\"quorate\")."
             : $"The application has no connection to Quorate with the key '{Key}'. Call builder.AddKeyedQuorateClient(\"{Key}\").");
 
-    public QuorateClientOptions Options(IServiceProvider provider) =>
-        provider.GetRequiredService<IOptionsMonitor<QuorateClientOptions>>().Get(Key);
+    public QuorateOptions Options(IServiceProvider provider) =>
+        provider.GetRequiredService<IOptionsMonitor<QuorateOptions>>().Get(Key);
 
     private void AddConnection(IServiceCollection services)
     {
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<QuorateClientOptions>, QuorateClientValidation>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<QuorateOptions>, OptionsValidation>());
         services.TryAddKeyedSingleton(Key, (provider, _) => Connect(provider));
-        services.TryAddKeyedSingleton(Key, (provider, _) => Registry(provider));
+        services.TryAddKeyedSingleton(Key, (provider, _) => Connection(provider).Registry);
         services.AddSingleton<IHostedService>(provider => new HostedConnection(Connection(provider)));
     }
 
@@ -62,27 +62,16 @@ internal sealed record ConnectionRegistration(string? Key)
         });
     }
 
-    private ServiceRegistry Registry(IServiceProvider provider)
-    {
-        var options = Options(provider);
-        var logger = provider.GetRequiredService<ILogger<ServiceRegistry>>();
-        return new(Connection(provider), options.ServicesRoot)
-        {
-            Layout = options.ServicesLayout,
-            Zone = options.Zone,
-            CacheDirectory = options.ServicesCacheDirectory,
-            CacheMaxAge = options.ServicesCacheMaxAge,
-            CacheFailed = message => ConnectionLog.CacheFailed(logger, message),
-            EntryUnreadable = (path, reason) => ConnectionLog.EntryUnreadable(logger, path, reason),
-        };
-    }
-
     private QuorateConnection Connect(IServiceProvider provider)
     {
+        var options = Options(provider);
         var logger = provider.GetRequiredService<ILogger<QuorateConnection>>();
-        var connection = Options(provider).Connect(
-            provider.GetKeyedService<ClientTransport>(Key), problem => ConnectionLog.CallbackFailed(logger, problem));
+        var connection = new QuorateConnection(options with
+        {
+            CallbackFailed = options.CallbackFailed ?? (problem => ConnectionLog.CallbackFailed(logger, problem)),
+        });
         ConnectionLog.Attach(connection, logger);
+        ConnectionLog.Attach(connection.Registry, provider.GetRequiredService<ILogger<ServiceRegistry>>());
         SettingsLog.Attach(provider.GetService<IConfiguration>(), logger);
         return connection;
     }

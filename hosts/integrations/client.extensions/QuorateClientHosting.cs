@@ -17,7 +17,7 @@ public static class QuorateClientHosting
     /// <c>ConnectionStrings:NAME</c>.
     /// </param>
     public static void AddQuorateClient(
-        this IHostApplicationBuilder builder, string connectionName, Action<QuorateClientOptions>? configure = null)
+        this IHostApplicationBuilder builder, string connectionName, Action<QuorateOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connectionName);
@@ -27,7 +27,7 @@ public static class QuorateClientHosting
     /// <summary>Registers the same services as <see cref="AddQuorateClient"/>, keyed by connection name.</summary>
     /// <inheritdoc cref="AddQuorateClient"/>
     public static void AddKeyedQuorateClient(
-        this IHostApplicationBuilder builder, string connectionName, Action<QuorateClientOptions>? configure = null)
+        this IHostApplicationBuilder builder, string connectionName, Action<QuorateOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connectionName);

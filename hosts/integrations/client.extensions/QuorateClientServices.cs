@@ -15,10 +15,10 @@ public static class QuorateClientServices
     /// Registers the same services as <see cref="QuorateClientHosting.AddQuorateClient"/>, using the <c>quorate</c> connection string. Use
     /// this method when no <see cref="IHostApplicationBuilder"/> is available, such as in a Startup class.
     /// </summary>
-    public static IServiceCollection AddQuorateClient(this IServiceCollection services, Action<QuorateClientOptions>? configure = null)
+    public static IServiceCollection AddQuorateClient(this IServiceCollection services, Action<QuorateOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        new ConnectionRegistration(Key: null).AddTo(services, QuorateClientOptions.DefaultConnectionName, configure);
+        new ConnectionRegistration(Key: null).AddTo(services, OptionsBinding.DefaultConnectionName, configure);
         return services;
     }
 
@@ -92,15 +92,15 @@ public static class QuorateClientServices
 
     /// <summary>
     /// Registers the application as a service instance once its health checks pass, and marks it as not ready while they fail. On shutdown,
-    /// the instance is deregistered and the web server keeps running for <see cref="QuorateClientOptions.DrainTime"/>.
+    /// the instance is deregistered and the web server keeps running for <see cref="QuorateOptions.DrainTime"/>.
     /// </summary>
     /// <param name="services">The service collection, which must also be configured with <see cref="AddQuorateClient"/>.</param>
     /// <param name="service">The name of the service.</param>
     /// <param name="weight">The load-balancing weight relative to other instances, from 1 to 65,535.</param>
-    /// <param name="zone">The instance's zone, or <see langword="null"/> to use <see cref="QuorateClientOptions.Zone"/>.</param>
+    /// <param name="zone">The instance's zone, or <see langword="null"/> to use <see cref="QuorateOptions.Zone"/>.</param>
     /// <param name="metadata">Additional information for callers.</param>
     /// <remarks>
-    /// All of the web server's ports are registered as endpoints unless <see cref="QuorateClientOptions.ServiceEndpoint"/> is set. An
+    /// All of the web server's ports are registered as endpoints unless <see cref="QuorateOptions.ServiceEndpoint"/> is set. An
     /// application that does not listen on a port, such as one hosted by <c>WebApplicationFactory</c>, is not registered.
     /// </remarks>
     public static IServiceCollection AddQuorateServiceInstance(
@@ -113,7 +113,7 @@ public static class QuorateClientServices
         ArgumentOutOfRangeException.ThrowIfGreaterThan(weight, ushort.MaxValue);
         return services.AddRegisteredInstance(async (provider, cancellation) =>
         {
-            var options = provider.GetRequiredService<IOptions<QuorateClientOptions>>().Value;
+            var options = provider.GetRequiredService<IOptions<QuorateOptions>>().Value;
             List<NamedEndpoint> endpoints = options.ServiceEndpoint is { } configured ? [new("", configured)] : [];
             if (endpoints.Count == 0 && ListenAddresses.Of(provider) is { Length: > 0 } listening)
                 await foreach (
@@ -231,6 +231,6 @@ public static class QuorateClientServices
         this IServiceCollection services, Func<IServiceProvider, CancellationToken, ValueTask<ServiceInstance?>> instance) =>
         services.AddSingleton<IHostedService>(provider => new RegisteredInstance(
             provider.GetRequiredService<ServiceRegistry>(), cancellation => instance(provider, cancellation),
-            HealthProbe.Readiness(provider), provider.GetRequiredService<IOptions<QuorateClientOptions>>().Value,
+            HealthProbe.Readiness(provider), provider.GetRequiredService<IOptions<QuorateOptions>>().Value,
             provider.GetRequiredService<ILogger<RegisteredInstance>>()));
 }

@@ -8,7 +8,7 @@ public static class QuorateConfiguration
     /// <summary>
     /// Adds the znodes under <paramref name="path"/> as a configuration source. Relative paths become keys: <c>PATH/Orders/Limit</c> maps
     /// to <c>Orders:Limit</c>. Values are loaded when the configuration is built and reloaded on every change. If
-    /// <see cref="QuorateClientOptions.ServicesCacheDirectory"/> is set, an application that starts during an outage uses the last known
+    /// <see cref="QuorateOptions.ServicesCacheDirectory"/> is set, an application that starts during an outage uses the last known
     /// values.
     /// </summary>
     /// <param name="builder">
@@ -17,31 +17,32 @@ public static class QuorateConfiguration
     /// </param>
     /// <param name="path">The znode under which the settings are stored.</param>
     /// <param name="optional">
-    /// Whether to start without these settings if no server responds within one second. The configuration is reloaded once they become
-    /// available.
+    /// Whether to start without these settings if no server responds within one second, and without those that the connection may not read.
+    /// The configuration is reloaded once they become available.
     /// </param>
     /// <param name="configure">A delegate that customizes the options read from the <c>QuorateClient</c> section.</param>
-    /// <param name="transport">The transport, or <see langword="null"/> for TCP.</param>
     /// <param name="connectionName">The name of the connection string.</param>
+    /// <remarks>
+    /// Unless the source is optional, loading it throws <see cref="InvalidOperationException"/> if an ACL denies reading one of its znodes.
+    /// In an optional source or a reload, that is logged, and the settings concerned keep their last known values.
+    /// </remarks>
     /// <exception cref="ArgumentException">An option is missing or invalid.</exception>
     public static IConfigurationBuilder AddQuorate(
-        this IConfigurationBuilder builder, string path, bool optional = false, Action<QuorateClientOptions>? configure = null,
-        ClientTransport? transport = null, string connectionName = QuorateClientOptions.DefaultConnectionName)
+        this IConfigurationBuilder builder, string path, bool optional = false, Action<QuorateOptions>? configure = null,
+        string connectionName = OptionsBinding.DefaultConnectionName)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(path);
-        var options = new QuorateClientOptions();
-        options.Read(builder as IConfiguration ?? builder.Build(), connectionName);
+        var options = new QuorateOptions();
+        OptionsBinding.Bind(options, builder as IConfiguration ?? builder.Build(), connectionName);
         configure?.Invoke(options);
-        if (new QuorateClientValidation().Validate(null, options) is { Failed: true } faults)
+        if (new OptionsValidation().Validate(null, options) is { Failed: true } faults)
             throw new ArgumentException(faults.FailureMessage, nameof(builder));
-        return builder.Add(new QuorateConfigurationSource(path, optional, options, transport));
+        return builder.Add(new QuorateConfigurationSource(path, optional, options.Validated()));
     }
 
-    private sealed class QuorateConfigurationSource(string path, bool optional, QuorateClientOptions options, ClientTransport? transport)
-        : IConfigurationSource
+    private sealed class QuorateConfigurationSource(string path, bool optional, QuorateOptions options) : IConfigurationSource
     {
-        public IConfigurationProvider Build(IConfigurationBuilder builder) =>
-            new QuorateConfigurationProvider(path, optional, options, transport);
+        public IConfigurationProvider Build(IConfigurationBuilder builder) => new QuorateConfigurationProvider(path, optional, options);
     }
 }

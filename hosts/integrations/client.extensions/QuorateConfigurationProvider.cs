@@ -6,8 +6,7 @@ namespace Quorate;
 /// Configuration values from znodes. A znode with data is a value. A znode without data is an empty value, unless it has children. Each set
 /// of values is a snapshot of the subtree, so changes of one transaction appear together.
 /// </summary>
-internal sealed class QuorateConfigurationProvider(string path, bool optional, QuorateClientOptions options, ClientTransport? transport)
-    : ConfigurationProvider, IDisposable
+internal sealed class QuorateConfigurationProvider(string path, bool optional, QuorateOptions options) : ConfigurationProvider, IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan OptionalTimeout = TimeSpan.FromSeconds(1);
@@ -22,6 +21,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     private CacheFile? _file;
     private volatile TreeCache? _followed;
     private bool _hasValues;
+    private string[] _loggedDenials = [];
 
     /// <summary>The log for errors while the application runs.</summary>
     public SettingsLog Log { get; } = new(path);
@@ -48,9 +48,11 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         if (isOutage && optional)
             return;
         _disposing.Cancel();
+        var remedy = problem is NoAuthException or AuthFailedException
+            ? $"Check {OptionsBinding.Section}:Credential and the ACLs of the settings."
+            : "Check that the servers are reachable, or add these settings as optional.";
         throw new InvalidOperationException(
-            $"Cannot read the settings under {path} from '{options.ConnectionString}': {problem.Message} " +
-            "Check that the servers are reachable, or add these settings as optional.", problem);
+            $"Cannot read the settings under {path} from '{options.ConnectionString}': {problem.Message} {remedy}", problem);
     }
 
     public void Dispose() => _disposing.Cancel();
@@ -59,7 +61,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         if (options.ServicesCacheDirectory is not { } directory)
             return null;
-        var store = new CacheStore(directory, options.ServicesCacheMaxAge, transport?.Time ?? TimeProvider.System);
+        var store = new CacheStore(directory, options.ServicesCacheMaxAge, options.Transport?.Time ?? TimeProvider.System);
         return new(store, options.ConnectionString, $"settings {options.ConnectionName} {path}")
         {
             IsCurrent = () => _followed is { IsCurrent: true },
@@ -108,9 +110,13 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         try
         {
-            var connection = options.Connect(transport);
+            var connection = new QuorateConnection(options);
             await using var disposingConnection = connection.ConfigureAwait(false);
-            connection.AttemptFailed += problem => Fail(problem);
+            connection.AttemptFailed += problem =>
+            {
+                if (!Fail(problem) && problem is AuthFailedException)
+                    Log.NotFollowed(problem);
+            };
             while (true)
             {
                 await FollowOn(connection).ConfigureAwait(false);
@@ -132,7 +138,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         try
         {
-            var cache = await TreeCache.OpenAsync(connection, path, cancellationToken: _disposing.Token).ConfigureAwait(false);
+            var cache = await connection.OpenTreeCacheAsync(path, cancellationToken: _disposing.Token).ConfigureAwait(false);
             await using var disposingCache = cache.ConfigureAwait(false);
             _followed = cache;
             await foreach (var snapshot in cache.ReadSnapshotsAsync(_disposing.Token).ConfigureAwait(false))
@@ -155,11 +161,25 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
 
     private void Take(TreeSnapshot snapshot)
     {
+        // Without a protected setting, the value of an earlier source would apply, such as the one for development.
+        string[] denied = [.. snapshot.Denied.Order(StringComparer.Ordinal)];
+        if (denied.Length > 0 && !optional && Fail(new NoAuthException(OpCode.GetData, string.Join(", ", denied))))
+            return;
+        foreach (var znode in denied.Except(_loggedDenials))
+            Log.Denied(znode);
+        _loggedDenials = denied;
+
         var values = Values(snapshot, path);
-        if (snapshot.IsConsistent)
+        if (snapshot.IsConsistent && denied.Length == 0)
             _file?.Confirmed(values.ToDictionary(static value => value.Key, static value => Encoding.UTF8.GetBytes(value.Value!)));
         lock (_gate)
-            (Data, _hasValues) = (values, true);
+        {
+            foreach (var (key, lastKnown) in Data)
+                if (denied.Any(znode => IsAtOrBelow(key, KeyOf(znode[path.Length..]))))
+                    values[key] = lastKnown;
+            Data = values;
+            _hasValues = true;
+        }
         if (_first.TrySetResult())
             return;
         try
@@ -175,12 +195,15 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     internal static Dictionary<string, string?> Values(TreeSnapshot snapshot, string root)
     {
         var values = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        var parents = new HashSet<string>(snapshot.Paths.Select(static path => path[..path.LastIndexOf('/')]));
+        var parents = new HashSet<string>(snapshot.Paths.Concat(snapshot.Denied).Select(static path => path[..path.LastIndexOf('/')]));
         foreach (var path in snapshot.Paths)
             if (path.Length > root.Length && snapshot[path] is { } data && (data.Length > 0 || !parents.Contains(path)))
                 values[KeyOf(path[root.Length..])] = Encoding.UTF8.GetString(data);
         return values;
     }
+
+    private static bool IsAtOrBelow(string key, string section) =>
+        (key + ConfigurationPath.KeyDelimiter).StartsWith(section + ConfigurationPath.KeyDelimiter, StringComparison.OrdinalIgnoreCase);
 
     private static string KeyOf(string below) =>
         below.TrimStart('/').Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal);

@@ -4,12 +4,12 @@ using System.Diagnostics;
 namespace Quorate;
 
 /// <summary>
-/// Log messages about configuration values from znodes. The configuration exists before the application's log; until then messages go to
-/// the trace, and those about the cache wait.
+/// Log messages about configuration values from znodes. The configuration exists before the application's log; until then errors go to
+/// the trace, and warnings wait.
 /// </summary>
 internal sealed partial class SettingsLog(string path)
 {
-    private readonly ConcurrentQueue<string> _cacheMessages = new();
+    private readonly ConcurrentQueue<string> _warnings = new();
     private volatile ILogger? _logger;
 
     /// <summary>Connects the providers of a configuration to the application's log.</summary>
@@ -19,7 +19,7 @@ internal sealed partial class SettingsLog(string path)
             foreach (var provider in root.Providers.OfType<QuorateConfigurationProvider>())
             {
                 provider.Log._logger = logger;
-                provider.Log.WriteCacheMessages();
+                provider.Log.WriteWarnings();
             }
     }
 
@@ -29,19 +29,30 @@ internal sealed partial class SettingsLog(string path)
     /// <summary>Logs that the znodes cannot be followed.</summary>
     public void NotFollowed(Exception problem) => Write(problem, Lost, "cannot watch them for changes");
 
+    /// <summary>Logs that an ACL hides a setting. Without a log this also goes to standard error: a log may never be attached.</summary>
+    public void Denied(string znode)
+    {
+        var message = $"The ACL of {znode} does not allow reading it, so its settings are missing or stale. "
+            + $"Check {OptionsBinding.Section}:Credential and the ACL.";
+        if (_logger is null)
+            Console.Error.WriteLine($"Quorate: {message}");
+        _warnings.Enqueue(message);
+        WriteWarnings();
+    }
+
     /// <summary>Logs that the saved values are in use, or cannot be read or written.</summary>
     public void CacheMessage(string message)
     {
-        _cacheMessages.Enqueue(message);
-        WriteCacheMessages();
+        _warnings.Enqueue(message);
+        WriteWarnings();
     }
 
-    private void WriteCacheMessages()
+    private void WriteWarnings()
     {
         try
         {
-            while (_logger is { } logger && _cacheMessages.TryDequeue(out var message))
-                Cached(logger, path, message);
+            while (_logger is { } logger && _warnings.TryDequeue(out var message))
+                Warning(logger, path, message);
         }
         catch (Exception)
         {
@@ -73,5 +84,5 @@ internal sealed partial class SettingsLog(string path)
     private static partial void Lost(ILogger logger, string path, Exception problem);
 
     [LoggerMessage(23, LogLevel.Warning, "Settings under {Path}: {Message}")]
-    private static partial void Cached(ILogger logger, string path, string message);
+    private static partial void Warning(ILogger logger, string path, string message);
 }

@@ -16,17 +16,17 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
     private string Table => TablePath(ownClusterId);
 
     public Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
-        RunIdempotent((client, cancel) => client.EnsureExistsAsync(Table, cancel).AsTask(), cancellationToken);
+        RunIdempotent((session, cancel) => session.EnsureExistsAsync(Table, cancel).AsTask(), cancellationToken);
 
     public Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken) =>
-        Run((client, cancel) => Read(client, only: null, cancel), cancellationToken);
+        Run((session, cancel) => Read(session, only: null, cancel), cancellationToken);
 
     public Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken) =>
-        Run((client, cancel) => Read(client, key, cancel), cancellationToken);
+        Run((session, cancel) => Read(session, key, cancel), cancellationToken);
 
     public Task<bool> InsertRowAsync(MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken) => Run(
-        (client, cancel) => TryCommit(
-            Change(client, tableVersion)
+        (session, cancel) => TryCommit(
+            Change(session, tableVersion)
                 .Create(RowPath(entry.SiloAddress), SiloRow.Encode(entry))
                 .Create(HeartbeatPath(RowPath(entry.SiloAddress)), Heartbeat(entry)),
             cancel),
@@ -34,31 +34,31 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
 
     public Task<bool> UpdateRowAsync(MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken) =>
         Run(
-            (client, cancel) => TryCommit(
-                Change(client, tableVersion).SetData(RowPath(entry.SiloAddress), SiloRow.Encode(entry), VersionOf(etag)), cancel),
+            (session, cancel) => TryCommit(
+                Change(session, tableVersion).SetData(RowPath(entry.SiloAddress), SiloRow.Encode(entry), VersionOf(etag)), cancel),
             cancellationToken);
 
     public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) => RunIdempotent(
-        (client, cancel) => TryCommit(client.Transaction().SetData(HeartbeatPath(RowPath(entry.SiloAddress)), Heartbeat(entry)), cancel),
+        (session, cancel) => TryCommit(session.Transaction().SetData(HeartbeatPath(RowPath(entry.SiloAddress)), Heartbeat(entry)), cancel),
         cancellationToken);
 
     public Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) => RunIdempotent(
-        async (client, cancel) =>
+        async (session, cancel) =>
         {
-            foreach (var (silo, etag) in (await Read(client, only: null, cancel)).Members)
+            foreach (var (silo, etag) in (await Read(session, only: null, cancel)).Members)
                 if (silo.Status == SiloStatus.Dead && LastUpdate(silo) < beforeDate.UtcDateTime)
-                    await DeleteRow(client, RowPath(silo.SiloAddress), VersionOf(etag), cancel);
+                    await DeleteRow(session, RowPath(silo.SiloAddress), VersionOf(etag), cancel);
         },
         cancellationToken);
 
     // The table's znode remains. A new znode would repeat the etags of the old table.
     public Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) => RunIdempotent(
-        async (client, cancel) =>
+        async (session, cancel) =>
         {
-            await client.SyncAsync(cancel);
-            if (await client.ExistsAsync(TablePath(clusterId), cancel) is not null)
-                foreach (var row in await RowPaths(client, TablePath(clusterId), cancel))
-                    await DeleteRow(client, row, QuorateSession.AnyVersion, cancel);
+            await session.SyncAsync(cancel);
+            if (await session.ExistsAsync(TablePath(clusterId), cancel) is not null)
+                foreach (var row in await RowPaths(session, TablePath(clusterId), cancel))
+                    await DeleteRow(session, row, QuorateSession.AnyVersion, cancel);
         },
         cancellationToken);
 
@@ -80,26 +80,26 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
     public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId, default);
 
     /// <summary>Reads the rows of a single version of the table: the version is the same before and after the reads.</summary>
-    private async Task<MembershipTableData> Read(QuorateSession client, SiloAddress? only, CancellationToken cancel)
+    private async Task<MembershipTableData> Read(QuorateSession session, SiloAddress? only, CancellationToken cancel)
     {
         // The server of this client may lack a change that another silo has already announced.
-        await client.SyncAsync(cancel);
+        await session.SyncAsync(cancel);
         while (true)
         {
-            var (number, before) = await client.GetDataAsync(Table, cancel);
-            var paths = only is null ? await RowPaths(client, Table, cancel) : [RowPath(only)];
-            var rows = await Task.WhenAll(paths.Select(path => TryReadRow(client, path, cancel)));
-            if ((await client.ExistsAsync(Table, cancel))?.Mzxid == before.Mzxid)
+            var (number, before) = await session.GetDataAsync(Table, cancel);
+            var paths = only is null ? await RowPaths(session, Table, cancel) : [RowPath(only)];
+            var rows = await Task.WhenAll(paths.Select(path => TryReadRow(session, path, cancel)));
+            if ((await session.ExistsAsync(Table, cancel))?.Mzxid == before.Mzxid)
                 return new([.. rows.OfType<Row>()], new(number is [] ? 0 : JsonSerializer.Deserialize<int>(number), EtagOf(before)));
         }
     }
 
-    private static async Task<Row?> TryReadRow(QuorateSession client, string path, CancellationToken cancel)
+    private static async Task<Row?> TryReadRow(QuorateSession session, string path, CancellationToken cancel)
     {
         try
         {
-            var row = await client.GetDataAsync(path, cancel);
-            var heartbeat = await client.GetDataAsync(HeartbeatPath(path), cancel);
+            var row = await session.GetDataAsync(path, cancel);
+            var heartbeat = await session.GetDataAsync(HeartbeatPath(path), cancel);
             return new(SiloRow.Decode(row.Data, JsonSerializer.Deserialize<DateTime>(heartbeat.Data)), EtagOf(row.Stat));
         }
         catch (NoNodeException)
@@ -108,11 +108,11 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         }
     }
 
-    private QuorateTransaction Change(QuorateSession client, TableVersion next) =>
-        client.Transaction().SetData(Table, JsonSerializer.SerializeToUtf8Bytes(next.Version), VersionOf(next.VersionEtag));
+    private QuorateTransaction Change(QuorateSession session, TableVersion next) =>
+        session.Transaction().SetData(Table, JsonSerializer.SerializeToUtf8Bytes(next.Version), VersionOf(next.VersionEtag));
 
-    private static Task<bool> DeleteRow(QuorateSession client, string path, int version, CancellationToken cancel) =>
-        TryCommit(client.Transaction().Delete(HeartbeatPath(path)).Delete(path, version), cancel);
+    private static Task<bool> DeleteRow(QuorateSession session, string path, int version, CancellationToken cancel) =>
+        TryCommit(session.Transaction().Delete(HeartbeatPath(path)).Delete(path, version), cancel);
 
     /// <summary>Commits a transaction. Returns false if another silo has changed its znodes first.</summary>
     private static async Task<bool> TryCommit(QuorateTransaction transaction, CancellationToken cancel)
@@ -129,9 +129,9 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
     }
 
     private Task<bool> RunIdempotent(Func<QuorateSession, CancellationToken, Task> operation, CancellationToken cancellationToken) => Run(
-        async (client, cancel) =>
+        async (session, cancel) =>
         {
-            await operation(client, cancel);
+            await operation(session, cancel);
             return true;
         },
         cancellationToken, isIdempotent: true);
@@ -167,8 +167,8 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         }
     }
 
-    private static async Task<IEnumerable<string>> RowPaths(QuorateSession client, string table, CancellationToken cancel) =>
-        (await client.GetChildrenAsync(table, cancel)).Names.Select(name => $"{table}/{name}");
+    private static async Task<IEnumerable<string>> RowPaths(QuorateSession session, string table, CancellationToken cancel) =>
+        (await session.GetChildrenAsync(table, cancel)).Names.Select(name => $"{table}/{name}");
 
     private string TablePath(string clusterId) => $"{root.TrimEnd('/')}/{Uri.EscapeDataString(clusterId)}";
 

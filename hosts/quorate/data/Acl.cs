@@ -19,7 +19,7 @@ internal static class Acl
             {
                 var name = parsed.GetValue(path)!;
                 var rules = parsed.GetValue(entries) is { Length: > 0 } texts
-                    ? await Replace(client, name, Array.ConvertAll(texts, AclText.Parse), output, cancel)
+                    ? await Replace(client, name, AclText.Parse(texts), output, cancel)
                     : (await client.GetAclAsync(name, cancel)).Entries;
                 foreach (var rule in rules)
                     output.Result(AclText.Write(rule), json =>

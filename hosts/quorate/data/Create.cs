@@ -20,7 +20,7 @@ internal static class Create
             {
                 var kind = KindOf(
                     parsed.GetValue(sequential), parsed.GetValue(ephemeral), parsed.GetValue(container), parsed.GetValue(ttl) is not null);
-                var rules = parsed.GetValue(acl) is { Length: > 0 } texts ? Array.ConvertAll(texts, AclText.Parse) : null;
+                var rules = parsed.GetValue(acl) is { Length: > 0 } texts ? AclText.Parse(texts) : null;
                 var bytes = await data.ReadAsync(parsed, cancel) ?? [];
                 var name = parsed.GetValue(path)!;
                 await DataInput.CheckLength(client, name, bytes, cancel);

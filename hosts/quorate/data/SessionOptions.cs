@@ -71,13 +71,14 @@ internal sealed class SessionOptions
     }
 
     /// <summary>Returns the options of a client.</summary>
-    /// <exception cref="ArgumentException">A file for TLS cannot be used.</exception>
+    /// <exception cref="ArgumentException">A file for TLS cannot be used, or a credential is malformed.</exception>
     public QuorateOptions OptionsOf(ParseResult parsed) => new()
     {
         ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // not the variable's chroot
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
         MaxRequestBytes = Limits.FrameBytesMax,   // the servers decide: see DataInput
         MaxReplyBytes = ReplyBytesMax,
+        OtherCredentials = CredentialsOf(parsed),
         Tls = TlsOf(parsed),
         Transport = parsed.GetValue(_folder) is not { } place ? null
             : parsed.GetResult(_server) is { Implicit: false } ? throw new ArgumentException("--server and --dir are mutually exclusive.")
@@ -86,33 +87,9 @@ internal sealed class SessionOptions
 
     /// <summary>Opens a session with the default timeout.</summary>
     public ValueTask<QuorateSession> ConnectAsync(ParseResult parsed, CancellationToken cancel) =>
-        ConnectAsync(parsed, OptionsOf(parsed).SessionTimeout, cancel);
+        QuorateSession.ConnectAsync(OptionsOf(parsed), cancel);
 
-    public async ValueTask<QuorateSession> ConnectAsync(ParseResult parsed, TimeSpan timeout, CancellationToken cancel)
-    {
-        var client = await QuorateSession.ConnectAsync(OptionsOf(parsed) with { SessionTimeout = timeout }, cancel);
-        try
-        {
-            await Authenticate(client, parsed, cancel);
-            return client;
-        }
-        catch
-        {
-            await client.DisposeAsync();
-            throw;
-        }
-    }
-
-    /// <summary>Gives a session the identities.</summary>
-    public async ValueTask Authenticate(QuorateSession client, ParseResult parsed, CancellationToken cancel)
-    {
-        foreach (var (scheme, credential) in IdentitiesOf(parsed))
-            await client.AddAuthAsync(scheme, credential, cancel);
-    }
-
-    /// <summary>Returns the identities.</summary>
-    /// <exception cref="ArgumentException">An identity has no scheme, or is not UTF-8.</exception>
-    public (string Scheme, byte[] Credential)[] IdentitiesOf(ParseResult parsed) => Array.ConvertAll(
+    private (string Scheme, byte[] Credential)[] CredentialsOf(ParseResult parsed) => Array.ConvertAll(
         parsed.GetValue(_identities) is { Length: > 0 } given ? given : IdentitiesOfVariable(),
         static identity => identity.Split(':', 2) is [{ Length: > 0 } scheme, var credential]
             ? (scheme, Encoding.UTF8.GetBytes(credential))

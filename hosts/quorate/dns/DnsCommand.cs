@@ -65,14 +65,15 @@ internal sealed class DnsCommand
         var opening = _listen;
         try
         {
-            _ = _session.IdentitiesOf(parsed);   // a malformed one fails at once
-            await using var connection = new QuorateConnection(
-                _session.OptionsOf(parsed), (client, cancel) => _session.Authenticate(client, parsed, cancel));
-            using var outages = new OutageMonitor(connection, static line => Console.Error.WriteLine($"quorate: {line}"));
             var layout = parsed.GetValue(_layout);
-            var root = parsed.GetValue(_root) ?? (layout == ServiceLayout.Dubbo ? "/dubbo" : ServiceRegistry.DefaultRoot);
-            var registry = new ServiceRegistry(connection, root) { Layout = layout, CacheDirectory = parsed.GetValue(_cache) };
-            var directory = new ServiceDirectory(registry, ElectionsOf(parsed, connection), parsed.GetValue(_suspects));
+            await using var connection = new QuorateConnection(_session.OptionsOf(parsed) with
+            {
+                ServicesLayout = layout,
+                ServicesRoot = parsed.GetValue(_root) ?? (layout == ServiceLayout.Dubbo ? "/dubbo" : ServiceRegistry.DefaultRoot),
+                ServicesCacheDirectory = parsed.GetValue(_cache),
+            });
+            using var outages = new OutageMonitor(connection, static line => Console.Error.WriteLine($"quorate: {line}"));
+            var directory = new ServiceDirectory(connection.Registry, ElectionsOf(parsed, connection), parsed.GetValue(_suspects));
             using var dns = new DnsPorts(parsed.GetRequiredValue(_listen), new(new DnsZone(directory).Find));
             opening = _http;
             using var http = parsed.GetValue(_http) is not { } address ? null : new HttpPort(

@@ -52,8 +52,7 @@ internal sealed class Job : IAsyncDisposable
     }
 
     /// <summary>Names the session that the guard closes if this process is killed.</summary>
-    public void Guard(QuorateSession client) =>
-        _link.Send("session", client.Session.Value, Convert.ToHexString(client.SessionPassword.Span));
+    public void Guard(QuorateSession session) => _link.Send("session", session.Id.Value, Convert.ToHexString(session.SessionPassword.Span));
 
     /// <inheritdoc cref="Supervisor.Checked"/>
     public void Checked(bool isHealthy) => _link.Send("checked", isHealthy);

@@ -75,7 +75,7 @@ internal static class JobCommands
                 try
                 {
                     await using var job = new Job(options.Session.ArgumentsOf(parsed));
-                    await using var client = await options.Session.ConnectAsync(parsed, options.SessionTimeoutOf(parsed), cancel);
+                    await using var client = await QuorateSession.ConnectAsync(options.OptionsOf(parsed), cancel);
                     job.Guard(client);
                     if (client.SessionTimeout < JobTimes.SessionTimeoutMin)
                         return JobOptions.Fail(
@@ -136,7 +136,7 @@ internal static class JobCommands
                 await using var queue = client.Election(path);
                 if (await queue.GetLeaderAsync() is not { } first)
                     return null;
-                if (await client.ExistsAsync(first.Path) is { } stat && stat.EphemeralOwner == client.Session)
+                if (await client.ExistsAsync(first.Path) is { } stat && stat.EphemeralOwner == client.Id)
                     return null;
                 var name = first.Data[..Math.Min(first.Data.Length, HolderBytesMax)];
                 return name.IsEmpty ? Unnamed : Encoding.UTF8.GetString(name.Span);

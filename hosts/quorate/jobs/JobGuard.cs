@@ -89,7 +89,7 @@ internal sealed class JobGuard : IDisposable
         command.SetAction(async (parsed, cancel) =>
         {
             var guard = new JobGuard(parsed.GetValue(socket), parsed.GetRequiredValue(job), (id, password) =>
-                QuorateSession.CloseSessionAsync(options.OptionsOf(parsed), id, password, options.IdentitiesOf(parsed), cancel));
+                QuorateSession.CloseSessionAsync(options.OptionsOf(parsed), id, password, cancel));
             guard.Run();
             guard.Dispose();   // not after a failure: the last resort has to act then
             await guard._closing;

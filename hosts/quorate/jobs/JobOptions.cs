@@ -13,12 +13,17 @@ internal sealed class JobOptions
     public const string ExitCodes =
         "Exits with the program's exit code, or 126: cannot execute. 127: not found. 125: quorate failed; see the error message.";
 
+    private readonly Option<string[]> _acl = ValueOption.Of<string[]>("--acl", "SCHEME:ID:PERMISSIONS",
+        "An ACL entry for the znodes that this command creates, including parents. auth::cdrwa admits only your own identity. "
+        + "Default: world:anyone:cdrwa.");
+
     /// <summary>Adds the program and the options to a command, and sets its action.</summary>
     public JobOptions(Command command, Func<JobOptions, ParseResult, SignalRelay, Task<int>> run)
     {
         command.Add(Program);
         command.Add(KillAfter);
         command.Add(SessionTimeout);
+        command.Add(_acl);
         Session = new(command);
         command.SetAction(async (parsed, _) =>
         {
@@ -85,7 +90,15 @@ internal sealed class JobOptions
         return Failed;
     }
 
-    public TimeSpan SessionTimeoutOf(ParseResult parsed) =>
+    /// <summary>Returns the options of the sessions in which the command creates its znodes.</summary>
+    /// <exception cref="ArgumentException">An option is malformed.</exception>
+    public QuorateOptions OptionsOf(ParseResult parsed) => Session.OptionsOf(parsed) with
+    {
+        SessionTimeout = SessionTimeoutOf(parsed),
+        DefaultAcl = parsed.GetValue(_acl) is { Length: > 0 } entries ? AclText.Parse(entries) : AclRule.Open,
+    };
+
+    private TimeSpan SessionTimeoutOf(ParseResult parsed) =>
         new(Math.Max((parsed.GetValue(SessionTimeout) ?? TimeSpan.FromSeconds(10)).Ticks, JobTimes.SessionTimeoutMin.Ticks));
 
     /// <summary>Returns whether the parser has taken a misspelled option for the program, or words of the program for options.</summary>

@@ -57,18 +57,12 @@ internal static class Register
     private static async Task<int> Run(
         JobOptions options, ParseResult parsed, SignalRelay signals, ServiceInstance instance, HealthCheck health, JobTimes times)
     {
-        _ = options.Session.IdentitiesOf(parsed);   // a malformed one fails before the program starts
+        var connectionOptions = options.OptionsOf(parsed);   // a malformed option fails before anything starts
         using var withdrawn = new CancellationTokenSource();
         await using var job = new Job(options.Session.ArgumentsOf(parsed));
-        await using var connection = new QuorateConnection(
-            options.Session.OptionsOf(parsed) with { SessionTimeout = options.SessionTimeoutOf(parsed) }, (client, cancel) =>
-            {
-                job.Guard(client);
-                return options.Session.Authenticate(client, parsed, cancel);
-            });
+        await using var connection = new QuorateConnection(connectionOptions) { SessionOpened = job.Guard };
         using var outages = new OutageMonitor(connection, static line => JobOptions.Print(line));
-        var registry = new ServiceRegistry(connection);
-        registry.Check(instance);
+        connection.Registry.Check(instance);
         connection.Open();
         var wanted = Channel.CreateBounded<ServiceInstance>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
         job.Listing = action =>
@@ -79,7 +73,7 @@ internal static class Register
                 wanted.Writer.TryWrite(instance with { Status = action == JobAction.List ? ServiceStatus.Ready : ServiceStatus.NotReady });
         };
         _ = health.Run(job.Checked, withdrawn.Token);
-        var listing = KeepListed(registry, wanted.Reader, job, withdrawn.Token);
+        var listing = KeepListed(connection.Registry, wanted.Reader, job, withdrawn.Token);
         try
         {
             return (await job.Run(parsed.GetRequiredValue(options.Program), times, signals)).Code;

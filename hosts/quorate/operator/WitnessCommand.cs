@@ -31,8 +31,7 @@ internal static class WitnessCommand
                 if (!OperatingSystem.IsLinux())
                     throw new IOException("It requires Linux. On other systems, sessions expire after their timeout.");
                 var lines = Channel.CreateBounded<string>(WaitingLinesMax);
-                var witness = new SessionWitness(
-                    parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), line => lines.Writer.TryWrite(line));
+                var witness = new SessionWitness(parsed.GetValue(folder)!, session.OptionsOf(parsed), line => lines.Writer.TryWrite(line));
                 lines.Writer.TryWrite($"Watching the session files in {parsed.GetValue(folder)}.");
                 var printing = Task.Run(() => Print(lines.Reader));
                 witness.Run(Grace, interrupt.Token);

@@ -40,7 +40,7 @@ public sealed class ApplicationTests : IDisposable
         using var http = application.CreateClient();
         Assert.Equal("0", await http.GetStringAsync("/invoices/count", _timeout.Token));
 
-        _ensemble.ExpireSession(other.Current!.Session);
+        _ensemble.ExpireSession(other.Current!.Id);
         while (await http.GetStringAsync("/invoices/count", _timeout.Token) == "0")
             await Task.Delay(20, _timeout.Token);
         await Assert.ThrowsAsync<StaleFencingTokenException>(
@@ -67,9 +67,9 @@ public sealed class ApplicationTests : IDisposable
     [Fact]
     public async Task Settings_come_from_the_ensemble_of_the_test()
     {
-        await using var client = await QuorateSession.ConnectAsync(_ensemble.ConnectionString, _timeout.Token);
-        await client.EnsureExistsAsync("/billing/settings", cancellationToken: _timeout.Token);
-        await client.CreateAsync("/billing/settings/Currency", "EUR"u8.ToArray(), cancellationToken: _timeout.Token);
+        await using var connection = new QuorateConnection(_ensemble.ConnectionString);
+        await connection.EnsureExistsAsync("/billing/settings", cancellationToken: _timeout.Token);
+        await connection.CreateAsync("/billing/settings/Currency", "EUR"u8.ToArray(), cancellationToken: _timeout.Token);
         await using var application = Application();
         var settings = application.Services.GetRequiredService<IConfiguration>();
         while (settings["Currency"] is null)

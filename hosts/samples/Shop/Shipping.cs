@@ -13,7 +13,7 @@ public sealed class Shipping(QuorateConnection quorate, Store store, ILogger<Shi
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        await using var group = await GroupMembership.JoinAsync(quorate, "/shop/workers", _me, cancellationToken: stoppingToken);
+        await using var group = await quorate.JoinGroupAsync("/shop/workers", _me, cancellationToken: stoppingToken);
         await Task.WhenAll(Partitions.Select(partition => ServeAsync(partition, group, stoppingToken)));
     }
 

@@ -5,7 +5,7 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
 {
     private const string Prefix = "member-";
 
-    public override TimeProvider Time => computer.Time;
+    internal override TimeProvider Time => computer.Time;
 
     public static string ConnectionString(int members) => string.Join(',', Enumerable.Range(1, members).Select(static id =>
         string.Create(CultureInfo.InvariantCulture, $"{Prefix}{id}:2181")));
@@ -13,7 +13,7 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
     /// <summary>Sets the transport of the clients that this thread creates without one.</summary>
     public static void UseOnThisThread(ProgramTransport? transport) => SimulatedContext.SimulatedTransport = transport;
 
-    public override IClientLink Connect(ServerAddress server, ILinkOwner owner)
+    internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
         life.WorldThread.RequireWorldThread(life.Name);
         if (server.Host.StartsWith(Prefix, StringComparison.Ordinal)
@@ -26,7 +26,7 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
     }
 
     // This work cancels the tokens of ended leases. A real client does that on its own threads, and not behind the application's work.
-    protected internal override void Run(IThreadPoolWorkItem work) =>
+    internal override void Run(IThreadPoolWorkItem work) =>
         life.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work, isUrgent: computer.RunsApplication);
 
     internal override void Acquired(LeaseKind kind, string path, ContenderHandle lease) =>

@@ -32,7 +32,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
         var silo = Silo(1);
         silo.AddSuspector(Silo(2).SiloAddress, Start.AddTicks(7));
         await Insert(silo, Silo(2));
-        _ensemble.ExpireSession(_connection.Current!.Session);
+        _ensemble.ExpireSession(_connection.Current!.Id);
         var read = Assert.Single((await _table.ReadRow(silo.SiloAddress)).Members).Item1;
         Assert.All(typeof(MembershipEntry).GetProperties(), field => Assert.Equal(field.GetValue(silo), field.GetValue(read)));
         Assert.Empty((await _table.ReadRow(Silo(3).SiloAddress)).Members);

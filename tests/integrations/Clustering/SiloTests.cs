@@ -76,7 +76,7 @@ public sealed class SiloTests
     private static async Task<IHost> Start(MemoryTransport network, Action<HostApplicationBuilder> addOrleans)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new() { Args = ["--ConnectionStrings:quorate=member-1,member-2,member-3"] });
-        builder.Services.AddSingleton<ClientTransport>(network);
+        builder.Services.UseTransport(network);
         builder.AddQuorateClient("quorate");
         addOrleans(builder);
         var host = builder.Build();

@@ -71,7 +71,7 @@ internal sealed class Deployment : IAsyncDisposable
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrel(static kestrel => kestrel.ConfigureHttpsDefaults(static https => https.ServerCertificate = Certificate));
         builder.WebHost.UseUrls(urls);
-        builder.Services.AddRouting().AddSingleton<ClientTransport>(new MemoryTransport(Ensemble));
+        builder.Services.AddRouting().UseTransport(new MemoryTransport(Ensemble));
         builder.Configuration["QuorateClient:DrainTime"] = "0:0:0";
         builder.AddQuorateClient("quorate", static options =>
             (options.ConnectionString, options.SessionTimeout, options.HealthCheckPeriod) =
@@ -96,7 +96,7 @@ internal sealed class Deployment : IAsyncDisposable
         }), urls);
 
     /// <summary>Starts an application with two clients that do not share connections: orders and other.</summary>
-    public Task<WebApplication> Caller(Action<QuorateClientOptions>? options = null, Action<IHttpClientBuilder>? client = null) => Start(
+    public Task<WebApplication> Caller(Action<QuorateOptions>? options = null, Action<IHttpClientBuilder>? client = null) => Start(
         builder =>
         {
             builder.AddQuorateClient("quorate", options);

@@ -73,13 +73,13 @@ public sealed class OutageTests
         await using var world = new Deployment();
         var (network, calls, uri) = (new MemoryTransport(world.Ensemble), 0, $"{new Uri(url).Scheme}://orders/");
         var instance = await world.Instance(
-            "a", builder => builder.Services.AddQuorateServiceInstance("orders").AddSingleton<ClientTransport>(network),
+            "a", builder => builder.Services.AddQuorateServiceInstance("orders").UseTransport(network),
             _ => Task.FromResult(Interlocked.Increment(ref calls)), url);
         var caller = await world.Caller(options => options.ConnectToSuspects = isChosen);
         await Sees(caller, static view => view.Instances.Count == 1);
         await Get(caller, uri);
         network.CutOff();
-        world.Ensemble.ExpireSession(instance.Services.GetRequiredService<QuorateConnection>().Current!.Session);
+        world.Ensemble.ExpireSession(instance.Services.GetRequiredService<QuorateConnection>().Current!.Id);
         await Sees(caller, static view => view is { Instances: [], Suspects: [_] });
         var unconnected = Get(caller, uri, client: "other");
         Assert.All(await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => Get(caller, uri))), static answer => Assert.Equal("a", answer));

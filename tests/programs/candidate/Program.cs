@@ -17,23 +17,22 @@ async Task BeCandidate(string servers, string name)
         ConnectionString = servers,
         SessionTimeout = TimeSpan.FromSeconds(4),
     });
-    await foreach (var client in connection.GetSessionsAsync())
-        while (!client.Ended.IsCompleted)
-            try
+    await using var election = connection.Election(Election, new() { Data = Encoding.UTF8.GetBytes(name) });
+    while (true)
+        try
+        {
+            await connection.EnsureExistsAsync(Ledger);
+            while (true)
             {
-                await client.EnsureExistsAsync(Ledger);
-                await using var election = client.Election(Election, new() { Data = Encoding.UTF8.GetBytes(name) });
-                while (true)
-                {
-                    Say("waits to become master");
-                    await Work(await election.AcquireLeadershipAsync(), Say);
-                }
+                Say("waits to become master");
+                await Work(await election.AcquireLeadershipAsync(), Say);
             }
-            catch (QuorateException problem)
-            {
-                Say($"starts again: {problem.Message}");
-                await Task.Delay(200);
-            }
+        }
+        catch (QuorateException problem)
+        {
+            Say($"starts again: {problem.Message}");
+            await Task.Delay(200);
+        }
 }
 
 async Task Work(Leadership master, Action<string> say)

@@ -10,25 +10,11 @@ await sql.OpenAsync();
 
 await using var connection = new QuorateConnection(
     new QuorateOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
-var token = await Lead();
+var token = (await connection.Election("/billing").AcquireLeadershipAsync()).FencingToken;
 using var scope = FencingScope.Begin("ledger", token);
 Console.WriteLine(token);
 while (Console.ReadLine() is { } entry)
     Console.WriteLine($"database {await Outcome(Insert(entry))}, service {await Outcome(Post(entry))}");
-
-async Task<long> Lead()
-{
-    while (true)
-        try
-        {
-            var client = await connection.GetSessionAsync();
-            return (await client.Election("/billing").AcquireLeadershipAsync()).FencingToken;
-        }
-        catch (QuorateException error)
-        {
-            Console.Error.WriteLine(error.Message);   // on a slow machine, the short session can expire
-        }
-}
 
 async Task Insert(string entry)
 {

@@ -19,10 +19,10 @@ internal sealed class ReadOnlyMembers(QuorateConnection main)
         try
         {
             while (true)
-                await foreach (var client in connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
+                await foreach (var session in connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
                     try
                     {
-                        return await List(client, path, hasData, cancellationToken).ConfigureAwait(IsSimulated);
+                        return await List(session, path, hasData, cancellationToken).ConfigureAwait(IsSimulated);
                     }
                     catch (NoNodeException)
                     {
@@ -43,15 +43,15 @@ internal sealed class ReadOnlyMembers(QuorateConnection main)
         }
     }
 
-    private static async Task<Dictionary<string, byte[]>> List(QuorateSession client, string path, bool hasData, CancellationToken cancel)
+    private static async Task<Dictionary<string, byte[]>> List(QuorateSession session, string path, bool hasData, CancellationToken cancel)
     {
-        var names = (await client.GetChildrenAsync(path, cancel).ConfigureAwait(IsSimulated)).Names;
+        var names = (await session.GetChildrenAsync(path, cancel).ConfigureAwait(IsSimulated)).Names;
         if (!hasData)
             return names.ToDictionary(static name => name, static _ => Array.Empty<byte>());
         var list = new Dictionary<string, byte[]>();
         foreach (var chunk in names.Chunk(ReadsAtOnce))
         {
-            var reading = chunk.Aggregate(client.ReadBatch(), (reads, name) => reads.GetData(ZnodePath.Child(path, name)));
+            var reading = chunk.Aggregate(session.ReadBatch(), (reads, name) => reads.GetData(ZnodePath.Child(path, name)));
             foreach (var result in await reading.ReadAsync(cancel).ConfigureAwait(IsSimulated))
                 if (result.Error == ErrorCode.Ok)
                     list[ZnodePath.Name(result.Path)] = result.Data;

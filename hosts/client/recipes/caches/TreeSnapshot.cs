@@ -19,6 +19,9 @@ public sealed class TreeSnapshot
     /// </summary>
     public bool IsConsistent { get; }
 
+    /// <summary>The znodes that are missing, along with their subtrees, because their ACLs do not let the session read them.</summary>
+    internal ImmutableHashSet<string> Denied { get; init; } = [];
+
     /// <summary>Gets the paths, in ordinal order.</summary>
     public IEnumerable<string> Paths => _nodes.Keys;
 
@@ -62,6 +65,9 @@ public sealed class TreeSnapshot
         }
         return changes;
     }
+
+    internal bool IsSameAs(TreeSnapshot other) =>
+        IsConsistent == other.IsConsistent && Denied.SetEquals(other.Denied) && Since(other).Count == 0;
 }
 
 /// <summary>Specifies the kind of change in a subtree.</summary>

@@ -13,46 +13,29 @@ public sealed partial class ServiceRegistry
     private CacheStore? _cacheStore;
 
     /// <summary>
-    /// Gets or initializes the caller's zone, or <see langword="null"/> for no preference. <see cref="ServiceView.BeginCall"/> prefers
-    /// instances in this zone.
+    /// Gets or sets the callback invoked when a server rejects a refresh of a known list, or a file in
+    /// <see cref="QuorateOptions.ServicesCacheDirectory"/> cannot be read or written. It receives the error message and must be fast and
+    /// thread-safe. The default writes to standard error; under the generic host, a warning is logged.
     /// </summary>
-    public string? Zone { get; init; }
+    public Action<string> CacheFailed { get; set; } = static message => Console.Error.WriteLine($"Quorate: {message}");
 
-    /// <summary>
-    /// Gets or initializes the maximum time that an instance stays in <see cref="ServiceView.Suspects"/>, or zero to disable suspects.
-    /// </summary>
-    public TimeSpan SuspectTimeout
-    {
-        get;
-        init => field = value >= TimeSpan.Zero && value.TotalDays <= 30 ? value
-            : throw new ArgumentOutOfRangeException(nameof(SuspectTimeout), value, "Use a duration between zero and 30 days.");
-    } = new DiscoverySettings().SuspectTimeout;
+    /// <inheritdoc cref="QuorateOptions.Zone"/>
+    internal string? Zone { get; init; }
 
-    /// <summary>
-    /// Gets or initializes the directory that caches instance and service lists, or <see langword="null"/> for none. The cache is used at
-    /// the next startup if no majority responds, and only if the connection string has the same servers and chroot. Anyone with write
-    /// access to the directory can redirect calls.
-    /// </summary>
-    public string? CacheDirectory { get; init; }
+    /// <inheritdoc cref="QuorateOptions.SuspectTimeout"/>
+    internal TimeSpan SuspectTimeout { get; init; } = new DiscoverySettings().SuspectTimeout;
 
-    /// <summary>
-    /// Gets or initializes how long a list in <see cref="CacheDirectory"/> is used and retained after it was last known to be current.
-    /// </summary>
-    public TimeSpan CacheMaxAge { get; init; } = TimeSpan.FromDays(1);
+    /// <inheritdoc cref="QuorateOptions.ServicesCacheDirectory"/>
+    internal string? CacheDirectory { get; init; }
 
-    /// <summary>
-    /// Gets or initializes the callback invoked when a server rejects a refresh of a known list, or a file in <see cref="CacheDirectory"/>
-    /// cannot be read or written. It receives the error message and must be fast and thread-safe. The default writes to standard error.
-    /// </summary>
-    public Action<string> CacheFailed { get; init; } = static message => Console.Error.WriteLine($"Quorate: {message}");
-
-    internal QuorateConnection Connection => connection;
+    /// <inheritdoc cref="QuorateOptions.ServicesCacheMaxAge"/>
+    internal TimeSpan CacheMaxAge { get; init; } = TimeSpan.FromDays(1);
 
     internal CacheStore? CacheStore => CacheDirectory is { } directory
-        ? LazyInitializer.EnsureInitialized(ref _cacheStore, () => new(directory, CacheMaxAge, connection.Time))
+        ? LazyInitializer.EnsureInitialized(ref _cacheStore, () => new(directory, CacheMaxAge, Connection.Time))
         : null;
 
-    internal ReadOnlyMembers ReadOnlyMembers => LazyInitializer.EnsureInitialized(ref _readOnlyMembers, () => new(connection));
+    internal ReadOnlyMembers ReadOnlyMembers => LazyInitializer.EnsureInitialized(ref _readOnlyMembers, () => new(Connection));
 
     /// <summary>
     /// Starts tracking a service's instances, even if it has none yet. Completes when <see cref="ServiceView.IsKnown"/> becomes
@@ -78,7 +61,7 @@ public sealed partial class ServiceRegistry
 
     /// <summary>Starts tracking a service's instances without waiting for the initial list.</summary>
     /// <exception cref="ArgumentException">The service name is not a valid znode name.</exception>
-    public ServiceView GetView(string service)
+    internal ServiceView GetView(string service)
     {
         var path = Layout == ServiceLayout.Dubbo ? ZnodePath.Child(PathOf(service), "providers") : PathOf(service);
         lock (_gate)
@@ -98,7 +81,7 @@ public sealed partial class ServiceRegistry
     /// services that have only suspects, and may include a service whose last instance has just gone away. The task faults if a server
     /// rejects the initial read or the connection is disposed.
     /// </summary>
-    public (IReadOnlyList<string>? Names, Task Changed) WatchServices()
+    internal (IReadOnlyList<string>? Names, Task Changed) WatchServices()
     {
         lock (_gate)
         {
@@ -146,21 +129,21 @@ public sealed partial class ServiceRegistry
             this, _root, hasData: false, list => UseNames(list.Keys), () => followed is { State: SessionState.Connected });
         try
         {
-            await foreach (var client in connection.GetSessionsAsync().ConfigureAwait(IsSimulated))
-                while (!client.Ended.IsCompleted)
+            await foreach (var session in Connection.GetSessionsAsync().ConfigureAwait(IsSimulated))
+                while (!session.Ended.IsCompleted)
                     try
                     {
                         followed = null;
-                        var (names, changed) = await client.WatchChildrenOrCreation(_root, scope: null, default)
+                        var (names, changed) = await session.WatchChildrenOrCreation(_root, scope: null, default)
                             .ConfigureAwait(IsSimulated);
-                        followed = client;
+                        followed = session;
                         fallback.Confirmed(names.ToDictionary(static name => name, static _ => Array.Empty<byte>()));
                         UseNames(names);
                         await changed.WaitForChange(CancellationToken.None).ConfigureAwait(IsSimulated);
                     }
                     catch (Exception problem) when (problem is ConnectionLossException or TooManyRequestsException)
                     {
-                        await Task.Delay(OverloadPause, connection.Time).ConfigureAwait(IsSimulated);
+                        await Task.Delay(OverloadPause, Connection.Time).ConfigureAwait(IsSimulated);
                     }
                     catch (SessionExpiredException)
                     {
@@ -169,7 +152,7 @@ public sealed partial class ServiceRegistry
                     catch (QuorateException refusal) when (_names is { Value: not null })
                     {
                         fallback.Refused(refusal);
-                        await Task.Delay(TreeCache.RefusalPause, connection.Time).ConfigureAwait(IsSimulated);
+                        await Task.Delay(TreeCache.RefusalPause, Connection.Time).ConfigureAwait(IsSimulated);
                     }
         }
         catch (Exception problem)

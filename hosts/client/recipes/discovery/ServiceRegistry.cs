@@ -4,27 +4,29 @@ namespace Quorate;
 /// Represents a service registry in which applications register instances and clients discover the live ones. Each instance is an ephemeral
 /// znode at <c>/services/NAME/ID</c>. Its ancestors are containers, which the servers delete some time after the last instance is removed.
 /// </summary>
-/// <remarks>Reuse one registry for the lifetime of the connection. It maintains a single shared view of each service.</remarks>
-/// <param name="connection">The connection to use. It can be shared, and the registry does not dispose it.</param>
-/// <param name="root">The znode under which services are registered, or <c>/</c> for the root.</param>
-public sealed partial class ServiceRegistry(QuorateConnection connection, string root = ServiceRegistry.DefaultRoot)
+/// <remarks>Get it from <see cref="QuorateConnection.Registry"/>. It maintains a single shared view of each service.</remarks>
+public sealed partial class ServiceRegistry
 {
-    /// <summary>The default znode under which services are registered.</summary>
-    public const string DefaultRoot = "/services";
+    internal const string DefaultRoot = "/services";
 
-    private readonly string _root = ZnodePath.Checked(root);
+    private readonly string _root;
+
+    internal ServiceRegistry(QuorateConnection connection, string root = DefaultRoot)
+    {
+        Connection = connection;
+        _root = root;
+    }
+
+    internal QuorateConnection Connection { get; }
+
+    /// <inheritdoc cref="QuorateOptions.ServicesLayout"/>
+    internal ServiceLayout Layout { get; init; }
 
     /// <summary>
-    /// Gets or initializes the path layout and data format of instances. Choose the layout used by the applications that need to discover
-    /// yours.
-    /// </summary>
-    public ServiceLayout Layout { get; init; }
-
-    /// <summary>
-    /// Gets or initializes the callback invoked when a view skips an unreadable znode. It receives the path and the reason on every read,
+    /// Gets or sets the callback invoked when a view skips an unreadable znode. It receives the path and the reason on every read,
     /// and must be fast and thread-safe. The default writes to standard error; under the generic host, a warning is logged.
     /// </summary>
-    public Action<string, string> EntryUnreadable { get; init; } = static (path, reason) =>
+    public Action<string, string> EntryUnreadable { get; set; } = static (path, reason) =>
         Console.Error.WriteLine($"Quorate: Ignoring the instance {path}. {reason} Check its application and the registry layout.");
 
     /// <summary>
@@ -46,12 +48,12 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
             throw new NotSupportedException(
                 $"Cannot register {instance.Service} under {_root}: the Dubbo layout supports discovery only. Use another layout.");
         if (instance.AllEndpoints.Any(static endpoint => endpoint.Uri is { IsAbsoluteUri: true, IsLoopback: true }))
-            await foreach (var _ in connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
+            await foreach (var _ in Connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
                 break;   // only a session shows whether the servers run on this computer
         Check(instance);
         if (instance.Id.Length == 0)
-            instance = instance with { Id = connection.NewRandom().Next().ToString("x16", CultureInfo.InvariantCulture) };
-        var node = new PersistentEphemeral(connection, ZnodePath.Child(PathOf(instance.Service), Named(instance.Id)), Encode(instance));
+            instance = instance with { Id = Connection.NewRandom().Next().ToString("x16", CultureInfo.InvariantCulture) };
+        var node = new PersistentEphemeral(Connection, ZnodePath.Child(PathOf(instance.Service), Named(instance.Id)), Encode(instance));
         var registration = new ServiceRegistration(this, instance, node);
         try
         {
@@ -68,12 +70,9 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
     internal byte[] Encode(ServiceInstance instance) =>
         Layout == ServiceLayout.Curator ? CuratorEntries.Encode(instance) : instance.Encode();
 
-    /// <summary>
-    /// Validates an instance without registering it. Loopback addresses are accepted while the connection has no session.
-    /// </summary>
-    /// <param name="instance">The instance to validate.</param>
+    /// <summary>Validates an instance. Loopback addresses are accepted while the connection has no session.</summary>
     /// <exception cref="ArgumentException">The service name, weight or endpoints are invalid. See <see cref="RegisterAsync"/>.</exception>
-    public void Check(ServiceInstance instance)
+    internal void Check(ServiceInstance instance)
     {
         ArgumentNullException.ThrowIfNull(instance);
         _ = Named(instance.Service);
@@ -95,7 +94,7 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
             return "it is relative";
         if (IPAddress.TryParse(endpoint.DnsSafeHost, out var address) && IsUnspecified(address))
             return $"{address} is a wildcard address";
-        return endpoint.IsLoopback && connection.Current?.LocalAddress is { } local && !IPAddress.IsLoopback(local)
+        return endpoint.IsLoopback && Connection.Current?.LocalAddress is { } local && !IPAddress.IsLoopback(local)
             ? $"{endpoint.Host} is a loopback address, but the servers run on another machine (they see this one as {local})"
             : null;
     }

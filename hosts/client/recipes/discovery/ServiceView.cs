@@ -42,7 +42,7 @@ public sealed class ServiceView : IAsyncDisposable
     private ServiceLists Lists => _shared.Latest.Value;
 
     /// <summary>Returns the ready instances, falling back to those that are not ready if there are none.</summary>
-    public IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false)
+    internal IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false)
     {
         var lists = Lists;
         return includeSuspects ? ServiceLists.UsableOf([.. lists.Instances, .. lists.Suspects]) : lists.Usable;
@@ -99,7 +99,7 @@ public sealed class ServiceView : IAsyncDisposable
     /// Returns the current instances, and a task that completes when the instances or suspects may have changed. The task faults if the
     /// connection is disposed or a server rejects the initial read; in that case, get a new view from the registry.
     /// </summary>
-    public (IReadOnlyList<ServiceInstance> Instances, Task Changed) Watch()
+    internal (IReadOnlyList<ServiceInstance> Instances, Task Changed) Watch()
     {
         var latest = _shared.Latest;
         return (latest.Value.Instances, latest.Changed);

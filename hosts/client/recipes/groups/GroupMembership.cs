@@ -2,7 +2,7 @@ namespace Quorate;
 
 /// <summary>
 /// Represents membership in a group and provides its member list. Each member is an ephemeral znode under the group's path, and is
-/// recreated in each new session.
+/// recreated in each new session. Create one with <see cref="QuorateConnection.JoinGroupAsync"/>.
 /// </summary>
 public sealed class GroupMembership : IAsyncDisposable
 {
@@ -11,22 +11,14 @@ public sealed class GroupMembership : IAsyncDisposable
 
     private GroupMembership(TreeCache cache, PersistentEphemeral own) => (_cache, _own) = (cache, own);
 
-    /// <summary>Joins a group. Completes when this member is registered and the member list has been loaded.</summary>
-    /// <param name="connection">The connection to use.</param>
-    /// <param name="path">The path of the group znode, which is created if necessary.</param>
-    /// <param name="name">This member's name. If the name is in use, the call waits until it becomes available.</param>
-    /// <param name="data">The data to share with other members.</param>
-    /// <param name="cancellationToken">A token to cancel the operation.</param>
-    /// <exception cref="ArgumentException">The path is invalid, or the name is not a valid znode name.</exception>
-    /// <exception cref="QuorateException">A server rejected a request.</exception>
-    public static async ValueTask<GroupMembership> JoinAsync(
-        QuorateConnection connection, string path, string name, ReadOnlyMemory<byte> data = default,
-        CancellationToken cancellationToken = default)
+    /// <inheritdoc cref="QuorateConnection.JoinGroupAsync"/>
+    internal static async ValueTask<GroupMembership> Join(
+        QuorateConnection connection, string path, string name, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(name);
         if (ZnodePath.NameFault(name) is { } fault)
             throw new ArgumentException($"'{name}' is not a valid member name: it {fault}.", nameof(name));
-        var cache = await TreeCache.OpenAsync(connection, path, depth: 1, cancellationToken).ConfigureAwait(IsSimulated);
+        var cache = await TreeCache.Open(connection, path, depth: 1, cancellationToken).ConfigureAwait(IsSimulated);
         var own = new PersistentEphemeral(connection, ZnodePath.Child(path, name), data.ToArray());
         var membership = new GroupMembership(cache, own);
         try

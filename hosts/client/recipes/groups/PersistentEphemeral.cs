@@ -80,9 +80,9 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     {
         try
         {
-            await foreach (var client in _connection.GetSessionsAsync(_leaving.Token).ConfigureAwait(IsSimulated))
+            await foreach (var session in _connection.GetSessionsAsync(_leaving.Token).ConfigureAwait(IsSimulated))
             {
-                await Keep(client).ConfigureAwait(IsSimulated);
+                await Keep(session).ConfigureAwait(IsSimulated);
                 if (_leaving.IsCancellationRequested)
                     return;
                 Become(RegistrationState.Seeking);   // the znode ended with its session
@@ -101,10 +101,10 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     }
 
     /// <summary>Keeps the znode registered in one session, until that has ended or this is disposed.</summary>
-    private async Task Keep(QuorateSession client)
+    private async Task Keep(QuorateSession session)
     {
         var revision = _newest;
-        var registration = new Registration(client.Session, revision.Data);
+        var registration = new Registration(session.Id, revision.Data);
         var isReleased = false;
         using var watches = new WatchScope();
         try
@@ -120,11 +120,11 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
                     registration.Release();
                 }
                 if (registration.Request != RegistrationRequest.None)
-                    await Ask(client, registration, watches).ConfigureAwait(IsSimulated);
-                else if (registration.State == RegistrationState.Rejected && (isReleased || client.Ended.IsCompleted))
+                    await Ask(session, registration, watches).ConfigureAwait(IsSimulated);
+                else if (registration.State == RegistrationState.Rejected && (isReleased || session.Ended.IsCompleted))
                     return;
                 else if (registration.State == RegistrationState.Rejected)
-                    await WaitFor(client.Ended, revision).ConfigureAwait(IsSimulated);
+                    await WaitFor(session.Ended, revision).ConfigureAwait(IsSimulated);
                 else if (await WaitFor(_changed, revision).ConfigureAwait(IsSimulated))
                     registration.Changed();
                 Become(registration.State);
@@ -156,11 +156,11 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     }
 
     /// <summary>Sends the requests of the registration, and passes the outcomes to it.</summary>
-    private async Task Ask(QuorateSession client, Registration registration, WatchScope watches)
+    private async Task Ask(QuorateSession session, Registration registration, WatchScope watches)
     {
         try
         {
-            var (stat, data) = await CallTime.WithoutTimeout(() => Perform(client, registration, watches)).ConfigureAwait(IsSimulated);
+            var (stat, data) = await CallTime.WithoutTimeout(() => Perform(session, registration, watches)).ConfigureAwait(IsSimulated);
             registration.Answered(RequestOutcome.Answered, stat is null ? ErrorCode.NoNode : ErrorCode.Ok, stat.GetValueOrDefault(), data);
         }
         catch (QuorateException loss) when (loss.Code == ErrorCode.ConnectionLoss)
@@ -171,35 +171,35 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         catch (QuorateException refusal) when (refusal is not (SessionExpiredException or AuthFailedException))
         {
             if (refusal.Code == ErrorCode.ThrottledOp)
-                await Task.Delay(OverloadPause, client.Time).ConfigureAwait(IsSimulated);
+                await Task.Delay(OverloadPause, session.Time).ConfigureAwait(IsSimulated);
             _refusal = refusal;
             registration.Answered(RequestOutcome.Answered, refusal.Code, default, default);
         }
     }
 
-    private async Task<(Stat? Stat, byte[]? Data)> Perform(QuorateSession client, Registration registration, WatchScope watches)
+    private async Task<(Stat? Stat, byte[]? Data)> Perform(QuorateSession session, Registration registration, WatchScope watches)
     {
         switch (registration.Request)
         {
             case RegistrationRequest.Exists:
-                (var stat, _changed) = await client.WatchExists(Path, watches, CancellationToken.None).ConfigureAwait(IsSimulated);
+                (var stat, _changed) = await session.WatchExists(Path, watches, CancellationToken.None).ConfigureAwait(IsSimulated);
                 return (stat, null);
             case RegistrationRequest.GetData:
-                var read = await client.GetDataAsync(Path).ConfigureAwait(IsSimulated);
+                var read = await session.GetDataAsync(Path).ConfigureAwait(IsSimulated);
                 return (read.Stat, read.Data);
             case RegistrationRequest.Create:
-                return ((await client.CreateAsync(Path, registration.Data, ZnodeKind.Ephemeral).ConfigureAwait(IsSimulated)).Stat, null);
+                return ((await session.CreateAsync(Path, registration.Data, ZnodeKind.Ephemeral).ConfigureAwait(IsSimulated)).Stat, null);
             case RegistrationRequest.CreateParents:
-                await client.EnsureContainers(ZnodePath.Parent(Path), CancellationToken.None).ConfigureAwait(IsSimulated);
+                await session.EnsureContainers(ZnodePath.Parent(Path), CancellationToken.None).ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
             case RegistrationRequest.Replace:
-                await client.Transaction().Delete(Path, registration.Version).Create(Path, registration.Data, ZnodeKind.Ephemeral)
+                await session.Transaction().Delete(Path, registration.Version).Create(Path, registration.Data, ZnodeKind.Ephemeral)
                     .CommitAsync().ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
             case RegistrationRequest.SetData:
-                return (await client.SetDataAsync(Path, registration.Data, registration.Version).ConfigureAwait(IsSimulated), null);
+                return (await session.SetDataAsync(Path, registration.Data, registration.Version).ConfigureAwait(IsSimulated), null);
             default:
-                await client.DeleteAsync(Path, registration.Version).ConfigureAwait(IsSimulated);
+                await session.DeleteAsync(Path, registration.Version).ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
         }
     }

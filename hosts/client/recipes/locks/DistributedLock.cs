@@ -1,8 +1,8 @@
 namespace Quorate;
 
 /// <summary>
-/// Represents an exclusive lock that is granted in request order. Create one with <see cref="QuorateSession.Lock"/> or
-/// <see cref="QuorateConnection.Lock"/>. The object is stateless and does not need to be disposed.
+/// Represents an exclusive lock that is granted in request order. Create one with <see cref="QuorateConnection.Lock"/>. The object is
+/// stateless and does not need to be disposed.
 /// </summary>
 /// <remarks>The lock is not reentrant: each call to <see cref="AcquireAsync"/> queues separately.</remarks>
 public sealed class DistributedLock
@@ -23,9 +23,7 @@ public sealed class DistributedLock
     /// <exception cref="TimeoutException">The lock did not become available before the timeout.</exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
     /// <exception cref="ConnectionLossException">The timeout elapsed before any server reported whether the lock is free.</exception>
-    /// <exception cref="QuorateException">
-    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
-    /// </exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     public ValueTask<LockLease> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         LockLease.AcquireAsync(_queue, LeaseKind.Lock(_queue.Layout), timeout, cancellationToken);
 
@@ -39,17 +37,14 @@ public sealed class DistributedLock
     /// </param>
     /// <param name="cancellationToken">A token to cancel the wait and leave the queue.</param>
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
-    /// <exception cref="QuorateException">
-    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
-    /// </exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     public ValueTask<LockLease?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         LockLease.TryAcquireAsync(_queue, LeaseKind.Lock(_queue.Layout), timeout, cancellationToken);
 }
 
 /// <summary>
 /// Represents a lock that allows one writer or multiple readers. It is granted in request order: a reader waits for earlier writers, and a
-/// writer waits for all earlier requests. Create one with <see cref="QuorateSession.ReadWriteLock"/> or
-/// <see cref="QuorateConnection.ReadWriteLock"/>.
+/// writer waits for all earlier requests. Create one with <see cref="QuorateConnection.ReadWriteLock"/>.
 /// </summary>
 /// <remarks>
 /// The lock is not reentrant, and a read lock cannot be upgraded. Release it before acquiring the write lock
@@ -88,8 +83,8 @@ public sealed class DistributedReadWriteLock
 }
 
 /// <summary>
-/// Represents a semaphore with a fixed number of permits, granted in request order. Create it with <see cref="QuorateSession.Semaphore"/>
-/// or <see cref="QuorateConnection.Semaphore"/>.
+/// Represents a semaphore with a fixed number of permits, granted in request order. Create it with
+/// <see cref="QuorateConnection.Semaphore"/>.
 /// </summary>
 /// <remarks>Fencing tokens are unique and increasing, but a client with a lower token may still hold its permit.</remarks>
 public sealed class DistributedSemaphore

@@ -10,9 +10,7 @@ public sealed partial class LeaderElection
     /// point during the call. A crashed leader is still reported until its session expires or is closed.
     /// </summary>
     /// <exception cref="ConnectionLossException">No majority responded within one third of the session timeout.</exception>
-    /// <exception cref="QuorateException">
-    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
-    /// </exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     public async ValueTask<ElectedLeader?> GetLeaderAsync(CancellationToken cancellationToken = default)
     {
         using var late = new CancellationTokenSource(_queue.Sessions.SessionTimeout / 3, _queue.Sessions.Time);
@@ -33,9 +31,7 @@ public sealed partial class LeaderElection
     /// Yields the leader as soon as a majority confirms it, followed by each change. A slow consumer may skip intermediate leaders. The
     /// status becomes unconfirmed when the client detects connection loss, which can take two thirds of the session timeout.
     /// </summary>
-    /// <exception cref="QuorateException">
-    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
-    /// </exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     public async IAsyncEnumerable<LeaderStatus> WatchLeaderAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (true)

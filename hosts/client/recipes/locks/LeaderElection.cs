@@ -1,10 +1,7 @@
 namespace Quorate;
 
 /// <summary>Represents a leader election in which candidates lead one at a time, in request order.</summary>
-/// <remarks>
-/// An election created by <see cref="QuorateConnection.Election"/> continues across sessions. One created by
-/// <see cref="QuorateSession.Election"/> is bound to that client's session.
-/// </remarks>
+/// <remarks>Create one with <see cref="QuorateConnection.Election"/>. A candidate keeps waiting across sessions.</remarks>
 public sealed partial class LeaderElection : IAsyncDisposable
 {
     private readonly Lock _gate = new();
@@ -25,9 +22,7 @@ public sealed partial class LeaderElection : IAsyncDisposable
     /// </summary>
     /// <exception cref="InvalidOperationException">Another call is already waiting.</exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled, or the election was disposed.</exception>
-    /// <exception cref="QuorateException">
-    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
-    /// </exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     public async ValueTask<Leadership> AcquireLeadershipAsync(CancellationToken cancellationToken = default) =>
         (await Campaign(timeout: null, cancellationToken).ConfigureAwait(IsSimulated))!;
 

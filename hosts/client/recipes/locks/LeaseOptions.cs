@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>Provides options for a lock or election: the names, data and permissions of its queue znodes.</summary>
+/// <summary>Provides options for a lock or election: the names and data of its queue znodes.</summary>
 public sealed record LeaseOptions
 {
     private readonly ReadOnlyMemory<byte>? _data;
@@ -21,17 +21,10 @@ public sealed record LeaseOptions
         init => _data = value;
     }
 
-    /// <summary>
-    /// Gets or initializes the access control list for the znodes. The default is <see cref="AclRule.Open"/>. Every contender must be able
-    /// to read every znode in the queue.
-    /// </summary>
-    public IReadOnlyList<AclRule>? Acl { get; init; }
-
     internal ContenderSettings Settings(QuorateSession client, string path, LockMode mode, TimeSpan? timeout)
     {
         var acl = new Arena(64);
-        if (Acl is not null)
-            CreateRecords.WriteAcl(new(acl), Acl);
+        CreateRecords.WriteAcl(new(acl), client.DefaultAcl);
         var now = client.Now;
         return new()
         {

@@ -9,7 +9,7 @@ namespace Quorate;
 /// of Microsoft's service discovery, which gets the calls to all other hosts.
 /// </summary>
 internal sealed partial class BalancingHandler(
-    ServiceEndpointResolver resolver, QuorateClientOptions options, HttpMessageHandler primary, ILogger<ServiceRegistry> logger)
+    ServiceEndpointResolver resolver, QuorateOptions options, HttpMessageHandler primary, ILogger<ServiceRegistry> logger)
     : DelegatingHandler
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);

@@ -32,6 +32,6 @@ internal sealed class BalancingSetup(IServiceProvider services, IServiceDiscover
 
     private BalancingHandler Balancing(HttpMessageHandler primary) => primary is DelegatingHandler { InnerHandler: { } inner }
         ? Balancing(inner)
-        : new(services.GetRequiredService<ServiceEndpointResolver>(), services.GetRequiredService<IOptions<QuorateClientOptions>>().Value,
+        : new(services.GetRequiredService<ServiceEndpointResolver>(), services.GetRequiredService<IOptions<QuorateOptions>>().Value,
             primary, services.GetRequiredService<ILogger<ServiceRegistry>>());
 }

@@ -3,7 +3,7 @@ namespace Quorate;
 /// <summary>The application's own instance: registered when it is first ready, removed some time before its port closes.</summary>
 internal sealed partial class RegisteredInstance(
     ServiceRegistry registry, Func<CancellationToken, ValueTask<ServiceInstance?>> instance, HealthProbe readiness,
-    QuorateClientOptions options, ILogger<RegisteredInstance> logger)
+    QuorateOptions options, ILogger<RegisteredInstance> logger)
     : IHostedLifecycleService, IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();

@@ -9,7 +9,7 @@ namespace Quorate;
 /// <summary>The registry as a source for Microsoft.Extensions.ServiceDiscovery.</summary>
 /// <remarks>That library disposes idle providers. The registry then keeps their view for as long as the service has instances.</remarks>
 internal sealed partial class RegistryEndpoints(
-    ServiceRegistry registry, IOptions<QuorateClientOptions> client, IOptions<ServiceDiscoveryOptions> discovery,
+    ServiceRegistry registry, IOptions<QuorateOptions> client, IOptions<ServiceDiscoveryOptions> discovery,
     ILogger<ServiceRegistry> logger) : IServiceEndpointProviderFactory, IHostedService
 {
     /// <summary>How long names that may be ordinary hosts wait for the first list of services, all together.</summary>

@@ -48,13 +48,13 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
             var touched = await TryCommit(write => write.SetData(job.ClockPath, default), cancellationToken).ConfigureAwait(false);
             if (touched?.Stat is { } stat)
                 return new(Client.Time.GetUtcNow(), DateTimeOffset.FromUnixTimeMilliseconds(stat.Mtime));
-            await TryCommit(write => write.Create(job.ClockPath, acl: job.Options.Lease?.Acl), cancellationToken).ConfigureAwait(false);
+            await TryCommit(write => write.Create(job.ClockPath), cancellationToken).ConfigureAwait(false);
         }
     }
 
     private QuorateTransaction Replace(QuorateTransaction write, JobRecord record) => _version is { } version
         ? write.SetData(job.RecordPath, record.ToBytes(), version)
-        : write.Create(job.RecordPath, record.ToBytes(), acl: job.Options.Lease?.Acl);
+        : write.Create(job.RecordPath, record.ToBytes());
 
     /// <summary>Carries out a single write. Returns null after a conflict.</summary>
     private async Task<TransactionResult?> TryCommit(Func<QuorateTransaction, QuorateTransaction> add, CancellationToken cancellationToken)

@@ -41,7 +41,7 @@ public sealed class ScheduledJobOptions
     /// <summary>Gets or sets the service key of a keyed connection, or <see langword="null"/> for the default connection.</summary>
     public string? ConnectionKey { get; set; }
 
-    /// <summary>Gets or sets the job's election options. Their access control list also protects the job's run record.</summary>
+    /// <summary>Gets or sets the job's election options.</summary>
     public LeaseOptions? Lease { get; set; }
 
     /// <summary>

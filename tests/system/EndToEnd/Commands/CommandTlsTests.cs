@@ -95,7 +95,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
             cancel);
         using var folder = new TempFolder();
         var servers = ConnectionString.Parse(server.Endpoint).Servers;
-        new SessionFile(servers, client.Session, client.SessionPassword, Linux.Self() with { Pid = int.MaxValue }, TimeSpan.Zero)
+        new SessionFile(servers, client.Id, client.SessionPassword, Linux.Self() with { Pid = int.MaxValue }, TimeSpan.Zero)
             .WriteTo(folder.Path);
         using var witness = Process.Start("sh", [
             "-c", redirect + "; exec \"$@\"", folder["pipe"], Tools.Dotnet, QuorateProcess.CommandFile(),

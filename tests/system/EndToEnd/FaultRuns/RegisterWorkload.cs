@@ -28,7 +28,7 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
     public async Task<Access> Read(string name, QuorateSession client, int register, AccessKind kind, CancellationToken cancel)
     {
         var call = history.Now;
-        var read = new Access($"/register-{register}", kind, 0) { Session = client.Session.Value };
+        var read = new Access($"/register-{register}", kind, 0) { Session = client.Id.Value };
         if (kind == AccessKind.Read && syncs)
             await client.SyncAsync(cancel);
         try
@@ -51,7 +51,7 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
     private async Task Write(string name, QuorateSession client, string path, int? expected, CancellationToken cancel)
     {
         var value = Interlocked.Increment(ref _lastValue);
-        var write = new Access(path, AccessKind.Written, value, Expected: expected) { Session = client.Session.Value };
+        var write = new Access(path, AccessKind.Written, value, Expected: expected) { Session = client.Id.Value };
         var (call, data) = (history.Now, BitConverter.GetBytes(value));
         try
         {

@@ -22,7 +22,7 @@ public sealed class CounterEndTests
         await quorate.Start(cancel);
         await using var client = await QuorateSession.ConnectAsync($"127.0.0.1:{quorate.Port}", cancel);
 
-        var counter = new SharedCounter(client, "/sum");
+        var counter = client.Counter("/sum");
         await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => counter.AddAsync(1, cancel).AsTask()));
         Assert.Equal(10, await counter.GetAsync(cancel));
 

@@ -50,10 +50,10 @@ public sealed class AbandonedCallTests : IAsyncLifetime
             connection.GetDataAsync("/", Cancel).AsTask(),
             connection.CreateAsync("/first", cancellationToken: Cancel).AsTask(),
             connection.WatchAsync("/", cancellationToken: Cancel).AsTask(),
-            new SharedCounter(connection, "/counter").AddAsync(1, Cancel).AsTask(),
-            new DistributedBarrier(connection, "/barrier").RaiseAsync(Cancel).AsTask(),
-            new DistributedQueue(connection, "/queue").CountAsync(Cancel).AsTask(),
-            new DistributedQueue(connection, "/queue").TryDequeueAsync(Cancel).AsTask(),
+            connection.Counter("/counter").AddAsync(1, Cancel).AsTask(),
+            connection.Barrier("/barrier").RaiseAsync(Cancel).AsTask(),
+            connection.Queue("/queue").CountAsync(Cancel).AsTask(),
+            connection.Queue("/queue").TryDequeueAsync(Cancel).AsTask(),
         ];
         Advance(RequestTimeout / 2);
         var behind = connection.Transaction().Create("/second").CommitAsync(Cancel).AsTask();
@@ -102,14 +102,14 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     public async Task Waits_and_releases_outlast_the_timeout()
     {
         var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
-        await new DistributedQueue(_client, "/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
+        await _client.Queue("/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
         Disconnect();
         var write = _client.CreateAsync("/a", cancellationToken: Cancel).AsTask();
         await lease.DisposeAsync();
         var waits = Task.WhenAll(
             _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel).AsTask(),
-            new DistributedBarrier(_client, "/barrier").WaitAsync(Cancel).AsTask(),
-            new DistributedQueue(_client, "/queue").DequeueAsync(Cancel).AsTask());
+            _client.Barrier("/barrier").WaitAsync(Cancel).AsTask(),
+            _client.Queue("/queue").DequeueAsync(Cancel).AsTask());
         Advance(RequestTimeout * 2);
         await Fails<ConnectionLossException>(write, "timed out");
         Reconnect();
@@ -119,19 +119,19 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     [Fact]
     public async Task A_dequeue_whose_delete_is_lost_ends_with_its_connection_and_takes_no_item_later()
     {
-        await new DistributedQueue(_client, "/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
+        await _client.Queue("/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
         var transport = new CutAtDelete(_transport);
         await using var taker = await QuorateSession.ConnectAsync(Options with { Transport = transport }, Cancel);
-        var taking = new DistributedQueue(taker, "/queue").TryDequeueAsync(Cancel).AsTask();
+        var taking = taker.Queue("/queue").TryDequeueAsync(Cancel).AsTask();
         await transport.HasCut.Task.WaitAsync(TestTimeout, Cancel);
-        _ = taker.Session;   // waits for the event that has sent the delete, and sets its timer
+        _ = taker.Id;   // waits for the event that has sent the delete, and sets its timer
         Advance(RequestTimeout);
         Assert.False(taking.IsCompleted, "the reply may still come");
         AdvanceUntil(SessionState.Suspended);
         Advance(RequestTimeout);
         await Assert.ThrowsAsync<UnknownOutcomeException>(() => taking.WaitAsync(TestTimeout, Cancel));
         Reconnect();
-        Assert.Equal(1, await new DistributedQueue(_client, "/queue").CountAsync(Cancel));
+        Assert.Equal(1, await _client.Queue("/queue").CountAsync(Cancel));
     }
 
     private static async Task Fails<T>(Task call, string says) where T : QuorateException =>
@@ -141,7 +141,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     private void Advance(TimeSpan span)
     {
         ((ICompletionOwner)_client).ProcessSubmitted();
-        _ = _client.Session;   // takes the client's lock, under which another thread may be taking them
+        _ = _client.Id;   // takes the client's lock, under which another thread may be taking them
         _ensemble.Advance(span);
     }
 
@@ -169,9 +169,9 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     {
         public TaskCompletionSource HasCut { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public override TimeProvider Time => network.Time;
+        internal override TimeProvider Time => network.Time;
 
-        public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => new Link(network.Connect(server, owner), Cut);
+        internal override IClientLink Connect(ServerAddress server, ILinkOwner owner) => new Link(network.Connect(server, owner), Cut);
 
         private void Cut()
         {

@@ -73,7 +73,7 @@ public sealed class CallerContextTests : IDisposable
         thread.End();
 
         var former = connection.Current!;
-        _ensemble.ExpireSession(former.Session);
+        _ensemble.ExpireSession(former.Id);
         await former.Ended.WaitAsync(TestTimeout, Cancel);
         var client = await connection.GetSessionAsync(Cancel).AsTask().WaitAsync(TestTimeout, Cancel);
         while (await client.WatchExistsAsync(registration.Path, Cancel) is { Value: null } missing)
@@ -123,6 +123,7 @@ public sealed class CallerContextTests : IDisposable
         {
             while (disposables.TryPop(out var disposable))
                 await disposable.DisposeAsync().ConfigureAwait(false);
+            await client.DisposeAsync().ConfigureAwait(false);
         }
 
         async Task ReadFirst<T>(IAsyncEnumerable<T> items)
@@ -139,7 +140,7 @@ public sealed class CallerContextTests : IDisposable
 
         return
         [
-            Keep(() => QuorateSession.ConnectAsync(Options, Cancel), opened => client = opened),
+            async () => client = await QuorateSession.ConnectAsync(Options, Cancel).ConfigureAwait(false),
             () => client.EnsureExistsAsync("/a/b/c", Cancel).AsTask(),
             () => client.Transaction().SetData("/a", "1"u8.ToArray()).CommitAsync(Cancel).AsTask(),
             () => client.ReadBatch().GetData("/a").ReadAsync(Cancel).AsTask(),
@@ -150,13 +151,13 @@ public sealed class CallerContextTests : IDisposable
             Keep(() => client.Semaphore("/lanes", permits: 2).AcquireAsync(cancellationToken: Cancel)),
             () => TimeOut(client.Lock("/lock").AcquireAsync(TimeSpan.FromMilliseconds(20), Cancel).AsTask()),
             Keep(() => client.Election("/master").AcquireLeadershipAsync(Cancel)),
-            () => new SharedCounter(client, "/counter").AddAsync(1, Cancel).AsTask(),
-            () => new DistributedQueue(client, "/queue").EnqueueAsync("1"u8.ToArray(), Cancel).AsTask(),
-            () => new DistributedQueue(client, "/queue").DequeueAsync(Cancel).AsTask(),
-            () => new DistributedBarrier(client, "/barrier").RaiseAsync(Cancel).AsTask(),
-            () => new DistributedBarrier(client, "/barrier").LiftAsync(Cancel).AsTask(),
-            () => new DistributedBarrier(client, "/barrier").WaitAsync(Cancel).AsTask(),
-            () => new DistributedDoubleBarrier(client, "/together", participants: 1).EnterAsync(Cancel).AsTask(),
+            () => client.Counter("/counter").AddAsync(1, Cancel).AsTask(),
+            () => client.Queue("/queue").EnqueueAsync("1"u8.ToArray(), Cancel).AsTask(),
+            () => client.Queue("/queue").DequeueAsync(Cancel).AsTask(),
+            () => client.Barrier("/barrier").RaiseAsync(Cancel).AsTask(),
+            () => client.Barrier("/barrier").LiftAsync(Cancel).AsTask(),
+            () => client.Barrier("/barrier").WaitAsync(Cancel).AsTask(),
+            () => client.DoubleBarrier("/together", participants: 1).EnterAsync(Cancel).AsTask(),
             Keep(() => ValueTask.FromResult(connection = new(Options))),
             () => connection.GetSessionAsync(Cancel).AsTask(),
             () => connection.EnsureExistsAsync("/a/d", Cancel).AsTask(),
@@ -164,8 +165,8 @@ public sealed class CallerContextTests : IDisposable
             () => ReadFirst(connection.GetSessionsAsync(Cancel)),
             Keep(() => new ServiceRegistry(connection).RegisterAsync(Order, Cancel)),
             Keep(() => new ServiceRegistry(connection).DiscoverAsync("orderService", Cancel)),
-            Keep(() => GroupMembership.JoinAsync(connection, "/group", "me", cancellationToken: Cancel)),
-            Keep(() => TreeCache.OpenAsync(connection, "/a", cancellationToken: Cancel)),
+            Keep(() => connection.JoinGroupAsync("/group", "me", cancellationToken: Cancel)),
+            Keep(() => connection.OpenTreeCacheAsync("/a", cancellationToken: Cancel)),
             DisposeAll,
         ];
     }

@@ -20,12 +20,12 @@ public sealed class CloseSessionTests : IDisposable
         await using var owner = await QuorateSession.ConnectAsync(options, cancel);
         await using var other = await QuorateSession.ConnectAsync(options, cancel);
         await owner.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
-        Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Session, other.SessionPassword, null, cancel));
+        Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Id, other.SessionPassword, cancel));
         Assert.NotNull(await other.ExistsAsync("/mine", cancel));
         // The owner connects again at once. If it wins, the reply to the close may be lost, and the second attempt finds no session.
-        await QuorateSession.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel);
+        await QuorateSession.CloseSessionAsync(options, owner.Id, owner.SessionPassword, cancel);
         Assert.Null(await other.ExistsAsync("/mine", cancel));
-        Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel));
+        Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Id, owner.SessionPassword, cancel));
     }
 
     [Fact(Timeout = 120_000)]
@@ -38,14 +38,14 @@ public sealed class CloseSessionTests : IDisposable
         var cable = new Recipes.BreakableTransport(new TcpTransport());
         await using var owner = await QuorateSession.ConnectAsync(options with { Transport = cable }, cancel);
         cable.Cut();
-        (string, byte[])[] identities = [("digest", "user:secret"u8.ToArray())];
-        Assert.True(await QuorateSession.CloseSessionAsync(options, owner.Session, owner.SessionPassword, identities, cancel));
+        var asUser = options with { Credential = "user:secret" };
+        Assert.True(await QuorateSession.CloseSessionAsync(asUser, owner.Id, owner.SessionPassword, cancel));
 
         cable.Heal();
         await using var second = await QuorateSession.ConnectAsync(options with { Transport = cable }, cancel);
         cable.Cut();
         await Assert.ThrowsAsync<AuthFailedException>(
-            async () => await QuorateSession.CloseSessionAsync(options, second.Session, second.SessionPassword, null, cancel));
+            async () => await QuorateSession.CloseSessionAsync(options, second.Id, second.SessionPassword, cancel));
     }
 
     [Fact(Timeout = 120_000)]
@@ -59,12 +59,12 @@ public sealed class CloseSessionTests : IDisposable
         };
         var options = new QuorateOptions { ConnectionString = "scripted", Transport = server };
         var session = new SessionId(ScriptedClient.SessionNumber);
-        Assert.True(await QuorateSession.CloseSessionAsync(options, session, new byte[ConnectResponse.PasswordLength], null, cancel));
+        Assert.True(await QuorateSession.CloseSessionAsync(options, session, new byte[ConnectResponse.PasswordLength], cancel));
         Assert.Equal(3, closes);
 
         server.Answer = static (_, _) => null;
         var lost = await Assert.ThrowsAsync<ConnectionLossException>(async () => await QuorateSession.CloseSessionAsync(
-            options with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, session, new byte[16], null, cancel));
+            options with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, session, new byte[16], cancel));
         Assert.Contains("is left to expire", lost.Message, StringComparison.Ordinal);
     }
 }

@@ -10,6 +10,9 @@ public class ConnectionStringTests
     [InlineData("[::1]:5,10.0.0.1", "[::1]:5,10.0.0.1:2181")]
     [InlineData("::1", "[::1]:2181")]
     [InlineData("a/x/y/", "a:2181/x/y")]
+    [InlineData("zk_1.example.com.,1.zk-0", "zk_1.example.com.:2181,1.zk-0:2181")]
+    [InlineData("[fe80::1%1]:5", "[fe80::1%1]:5")]
+    [InlineData("a/env=prod/my app@2", "a:2181/env=prod/my app@2")]
     public void Says(string text, string meaning) => Assert.Equal(meaning, ConnectionString.Parse(text).ToString());
 
     [Theory]
@@ -21,6 +24,16 @@ public class ConnectionStringTests
     [InlineData("a:x,b", "the port of 'a:x' is not a number from 1 to 65535")]
     [InlineData(":2181", "':2181' has no host")]
     [InlineData("[::1:2181", "'[::1:2181' has")]
+    [InlineData("10.0.0.1:2181;10.0.0.2:2181", "with commas between the servers")]
+    [InlineData("a b", "with commas between the servers")]
+    [InlineData("a:2181:2181", "'a:2181:2181' is not a host name or an IP address")]
+    [InlineData("a,2181", "'2181' is not a host name or an IP address")]
+    [InlineData("10.0.0.256", "'10.0.0.256' is not a host name or an IP address")]
+    [InlineData("a..b", "'a..b' is not a host name or an IP address")]
+    [InlineData("${SERVERS}", "'${SERVERS}' is not a host name or an IP address")]
+    [InlineData("zk://a:2181", "without a scheme")]
+    [InlineData("a/app,b/app", "with one chroot after the last server")]
+    [InlineData("a/app?ssl", "contains '?'")]
     [InlineData("a//x", "its chroot '//x' contains an empty segment (//)")]
     [InlineData("a/x/../y", "its chroot '/x/../y' contains a relative segment (. or ..)")]
     public void An_invalid_string_is_refused_with_the_reason(string text, string fault)
@@ -28,6 +41,23 @@ public class ConnectionStringTests
         var refusal = Assert.Throws<ArgumentException>(() => ConnectionString.Parse(text));
         Assert.Contains(fault, refusal.Message, StringComparison.Ordinal);
         Assert.Contains($"'{text}'", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("a:2181,ssl=true")]
+    [InlineData("a,password=hunter2")]
+    [InlineData("Host=a;Password=hunter2")]
+    [InlineData("a/app,password=hunter2")]
+    [InlineData("a/app;password=hunter2")]
+    [InlineData("a/?password=hunter2")]
+    [InlineData("a/app password=hunter2")]
+    [InlineData("me:hunter2@a:2181")]
+    [InlineData("zk://me:hunter2@a:2181")]
+    public void Options_are_rejected_and_not_shown(string text)
+    {
+        var refusal = Assert.Throws<ArgumentException>(() => ConnectionString.Parse(text));
+        Assert.Contains("UseTls, Credential", refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -90,7 +90,7 @@ public class EndingTests
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
-        ensemble.ExpireSession(client.Session);
+        ensemble.ExpireSession(client.Id);
         await client.Ended.WaitAsync(TestTimeout, Cancel);
         foreach (var ask in Everything(client))
         {
@@ -208,7 +208,7 @@ public class EndingTests
         var noChroot = At(ensemble) with { ConnectionString = "member-1/none" };
         await Assert.ThrowsAsync<ArgumentException>(() => QuorateSession.ConnectAsync(noChroot, Cancel).AsTask());
         foreach (var ending in (Action<QuorateSession>[])[_ => { }, _ => ensemble.Members[0].Pause(),
-            client => ensemble.ExpireSession(client.Session), _ => ensemble.Members[0].Kill()])
+            client => ensemble.ExpireSession(client.Id), _ => ensemble.Members[0].Kill()])
         {
             var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
             await client.WatchAsync("/w", cancellationToken: Cancel);
@@ -239,14 +239,14 @@ public class EndingTests
         await using var other = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         await other.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         await other.Election("/e").AcquireLeadershipAsync(Cancel);
-        await new DistributedBarrier(other, "/b").RaiseAsync(Cancel);
+        await other.Barrier("/b").RaiseAsync(Cancel);
         Task[] Wait(CancellationToken cancel) =>
         [
             client.Lock("/l").AcquireAsync(cancellationToken: cancel).AsTask(),
             client.Election("/e").AcquireLeadershipAsync(cancel).AsTask(),
-            new DistributedBarrier(client, "/b").WaitAsync(cancel).AsTask(),
-            new DistributedQueue(client, "/q").DequeueAsync(cancel).AsTask(),
-            new DistributedDoubleBarrier(client, "/d", 2).EnterAsync(cancel).AsTask(),
+            client.Barrier("/b").WaitAsync(cancel).AsTask(),
+            client.Queue("/q").DequeueAsync(cancel).AsTask(),
+            client.DoubleBarrier("/d", 2).EnterAsync(cancel).AsTask(),
         ];
         using var given = new CancellationTokenSource();
         var givenUp = Wait(given.Token);
@@ -257,7 +257,7 @@ public class EndingTests
         await client.Lock("/mine").AcquireAsync(cancellationToken: Cancel);
         var lost = Wait(Cancel);
         await client.SyncAsync(Cancel);
-        ensemble.ExpireSession(client.Session);
+        ensemble.ExpireSession(client.Id);
         foreach (var waiting in lost)
             await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.WaitAsync(TestTimeout, Cancel));
         await client.DisposeAsync();
@@ -271,12 +271,12 @@ public class EndingTests
         Task[] Begin(string name, CancellationToken cancel) =>
         [
             connection.GetSessionAsync(cancel).AsTask(), First(connection, cancel),
-            TreeCache.OpenAsync(connection, "/t", cancellationToken: cancel).AsTask(),
+            connection.OpenTreeCacheAsync("/t", cancellationToken: cancel).AsTask(),
             new ServiceRegistry(connection).DiscoverAsync("s", cancel).AsTask(),
             new ServiceRegistry(connection).KnownNames(cancel).AsTask(),
             new ServiceRegistry(connection)
                 .RegisterAsync(new() { Service = "s", Id = name, Endpoint = new("http://a:1") }, cancel).AsTask(),
-            GroupMembership.JoinAsync(connection, "/g", name, cancellationToken: cancel).AsTask(),
+            connection.JoinGroupAsync("/g", name, cancellationToken: cancel).AsTask(),
         ];
         ensemble.Members[0].Kill();
         using (var given = new CancellationTokenSource())
@@ -290,7 +290,7 @@ public class EndingTests
         ensemble.Members[0].Restart();
         await First(connection, Cancel).WaitAsync(TestTimeout, Cancel);
         await Task.WhenAll(Begin("second", Cancel)).WaitAsync(TestTimeout, Cancel);
-        var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
+        var cache = await connection.OpenTreeCacheAsync("/t", cancellationToken: Cancel);
         using (var given = new CancellationTokenSource())
         {
             await using var snapshots = cache.ReadSnapshotsAsync(given.Token).GetAsyncEnumerator(Cancel);
@@ -299,21 +299,21 @@ public class EndingTests
             await given.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await next);
         }
-        ensemble.ExpireSession(connection.Current!.Session);
+        ensemble.ExpireSession(connection.Current!.Id);
         await connection.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(async () => await First(connection, Cancel));
-        var unprepared = new QuorateConnection(At(ensemble), (_, _) => throw new InvalidDataException("unprepared"));
+        var unprepared = new QuorateConnection(At(ensemble)) { SessionOpened = _ => throw new InvalidDataException("unprepared") };
         await Assert.ThrowsAsync<InvalidDataException>(async () => await unprepared.GetSessionAsync(Cancel));
         await unprepared.DisposeAsync();
         using (var settings = new ConfigurationManager())
-            settings.AddQuorate("/t", false, static options => options.ConnectionString = "member-1", new MemoryTransport(ensemble));
+            settings.AddQuorate("/t", false, options => options.ConnectionString = ensemble.ConnectionString);
         ensemble.Members[0].Kill();
         foreach (var isOptional in (bool[])[false, true])
         {
             using var settings = new ConfigurationManager();
-            static void Configure(QuorateClientOptions options) =>
-                (options.ConnectionString, options.ConnectTimeout) = ("member-1", TimeSpan.FromMilliseconds(100));
-            var refusal = Record.Exception(() => settings.AddQuorate("/t", isOptional, Configure, new MemoryTransport(ensemble)));
+            void Configure(QuorateOptions options) =>
+                (options.ConnectionString, options.ConnectTimeout) = (ensemble.ConnectionString, TimeSpan.FromMilliseconds(100));
+            var refusal = Record.Exception(() => settings.AddQuorate("/t", isOptional, Configure));
             Assert.Equal(isOptional, refusal is null);
         }
     }
@@ -337,7 +337,7 @@ public class EndingTests
         await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         var refusal = await Assert.ThrowsAsync<AuthFailedException>(
             async () => await client.AddAuthAsync("unheard-of", Encoding.UTF8.GetBytes("x"), Cancel));
-        Assert.Contains("AddAuthAsync", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("rejected a credential", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(SessionState.AuthFailed, await client.Ended.WaitAsync(TestTimeout, Cancel));
         await Assert.ThrowsAsync<AuthFailedException>(async () => await client.ExistsAsync("/", Cancel));
     }

@@ -78,7 +78,7 @@ public sealed class FenceTests
         await using var other = await Connect(ensemble, "member-1,member-2,member-3", 30);
         var held = await client.Lock("/report").AcquireAsync(cancellationToken: Cancel);
         var next = other.Lock("/report").AcquireAsync(cancellationToken: Cancel);
-        ensemble.ExpireSession(client.Session);
+        ensemble.ExpireSession(client.Id);
         await held.CancellationToken.WhenFired();
         Assert.False(held.MayAct);
         Assert.True((await next).FencingToken > held.FencingToken);

@@ -69,7 +69,7 @@ public sealed class FullCounterTests
 
     private static async Task ItemsAreTakenInOrder(QuorateSession client)
     {
-        var queue = new DistributedQueue(client, "/queue");
+        var queue = client.Queue("/queue");
         await Task.WhenAll(Enumerable.Range(0, Several).Select(i => queue.EnqueueAsync(new[] { (byte)i }, Cancel).AsTask()));
         for (var i = 0; i < 2 * Several; i++)
         {

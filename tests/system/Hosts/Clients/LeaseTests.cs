@@ -90,18 +90,18 @@ public class LeaseTests
         await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         await using var theirs = await other.Lock("/theirs").AcquireAsync(cancellationToken: Cancel);
         await using var office = await other.Election("/office").AcquireLeadershipAsync(Cancel);
-        await new DistributedBarrier(other, "/gate").RaiseAsync(Cancel);
+        await other.Barrier("/gate").RaiseAsync(Cancel);
         var held = await client.Lock("/ours").AcquireAsync(cancellationToken: Cancel);
         (Task Waiting, string Path)[] all =
         [
             (client.Lock("/theirs").AcquireAsync(cancellationToken: Cancel).AsTask(), "/theirs"),
             (client.Election("/office").AcquireLeadershipAsync(Cancel).AsTask(), "/office"),
-            (new DistributedBarrier(client, "/gate").WaitAsync(Cancel).AsTask(), "/gate"),
-            (new DistributedQueue(client, "/q").DequeueAsync(Cancel).AsTask(), "/q/items"),
+            (client.Barrier("/gate").WaitAsync(Cancel).AsTask(), "/gate"),
+            (client.Queue("/q").DequeueAsync(Cancel).AsTask(), "/q/items"),
         ];
         while (!await client.HasWatchAsync("/q/items", WatcherType.Children, Cancel))
             await Task.Delay(5, Cancel);
-        ensemble.ExpireSession(client.Session);
+        ensemble.ExpireSession(client.Id);
         foreach (var (waiting, path) in all)
         {
             var over = await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.WaitAsync(TestTimeout, Cancel));
@@ -127,7 +127,7 @@ public class LeaseTests
         Assert.Contains("MaxRequestBytes", refusal.Message, StringComparison.Ordinal);
         await using var connection = new QuorateConnection(At(ensemble) with { MaxRequestBytes = 200_000 });
         var tooLong = await Assert.ThrowsAsync<RequestTooLongException>(
-            () => GroupMembership.JoinAsync(connection, "/g", "me", new byte[200_000], Cancel).AsTask());
+            () => connection.JoinGroupAsync("/g", "me", new byte[200_000], Cancel).AsTask());
         Assert.Equal("/g/me", tooLong.Path);
     }
 
@@ -163,8 +163,8 @@ public class LeaseTests
 
     private sealed class TransportWithClock(ClientTransport inner, TimeProvider time) : ClientTransport
     {
-        public override TimeProvider Time => time;
+        internal override TimeProvider Time => time;
 
-        public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => inner.Connect(server, owner);
+        internal override IClientLink Connect(ServerAddress server, ILinkOwner owner) => inner.Connect(server, owner);
     }
 }

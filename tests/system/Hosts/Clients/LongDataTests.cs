@@ -41,7 +41,7 @@ public sealed class LongDataTests : IDisposable
     public async Task Joining_a_group_fails_once()
     {
         await using var connection = new QuorateConnection(Options);
-        await FailsOnce(connection, () => GroupMembership.JoinAsync(connection, "/group", "me", Long, Cancel).AsTask());
+        await FailsOnce(connection, () => connection.JoinGroupAsync("/group", "me", Long, Cancel).AsTask());
     }
 
     [Fact]

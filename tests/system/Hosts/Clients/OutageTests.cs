@@ -37,7 +37,7 @@ public abstract class OutageTests : IAsyncLifetime
     public async Task A_session_continues_with_its_ephemerals_and_watches_when_its_server_is_back()
     {
         await using var client = await QuorateSession.ConnectAsync(Options, Cancel);
-        var session = client.Session;
+        var session = client.Id;
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
         var own = await client.WatchDataAsync("/mine", Cancel);
         await using var watch = await client.WatchAsync("/made", cancellationToken: Cancel);
@@ -48,7 +48,7 @@ public abstract class OutageTests : IAsyncLifetime
         await _server.Start(Cancel);
 
         await RecipeRetries.Retry(() => client.SetDataAsync("/mine", "x"u8.ToArray(), cancellationToken: Cancel));
-        Assert.Equal(session, client.Session);
+        Assert.Equal(session, client.Id);
         Assert.Equal(session, (await client.ExistsAsync("/mine", Cancel))!.Value.EphemeralOwner);
         Assert.Equal(WatchEvent.NodeDataChanged, (await own.Changed.WaitAsync(Cancel)).Kind);
         await client.CreateAsync("/made", cancellationToken: Cancel);

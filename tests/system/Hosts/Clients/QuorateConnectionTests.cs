@@ -22,10 +22,10 @@ public class QuorateConnectionTests
         await using var connection = new QuorateConnection(At(ensemble));
         var first = await connection.GetSessionAsync(Cancel);
         Assert.Same(first, await connection.GetSessionAsync(Cancel));
-        ensemble.ExpireSession(first.Session);
+        ensemble.ExpireSession(first.Id);
         Assert.Equal(SessionState.Expired, await first.Ended.WaitAsync(Cancel));
         var second = await connection.GetSessionAsync(Cancel);
-        Assert.NotEqual(first.Session, second.Session);
+        Assert.NotEqual(first.Id, second.Id);
         Assert.Same(second, connection.Current);
         Assert.NotNull(await second.ExistsAsync("/", Cancel));
     }
@@ -43,7 +43,7 @@ public class QuorateConnectionTests
         var transaction = connection.Transaction().SetData("/a/b", "2"u8.ToArray(), stat.Version);
 
         var first = connection.Current!;
-        ensemble.ExpireSession(first.Session);
+        ensemble.ExpireSession(first.Id);
         await first.Ended.WaitAsync(Cancel);
         await transaction.CommitAsync(Cancel);
         await connection.SyncAsync(Cancel);
@@ -69,7 +69,7 @@ public class QuorateConnectionTests
         ensemble.Members[0].Restart();
         await suspended.Task.WaitAsync(Cancel);
         var creating = connection.CreateAsync("/job-", kind: ZnodeKind.PersistentSequential, cancellationToken: Cancel);
-        ensemble.ExpireSession(first.Session);
+        ensemble.ExpireSession(first.Id);
         network.Heal();
         await creating;
         Assert.Equal(SessionState.Expired, first.State);
@@ -112,11 +112,12 @@ public class QuorateConnectionTests
         [
             () => connection.Lock(path), () => connection.Election(path), () => connection.ReadWriteLock(path),
             () => connection.Semaphore(path, 2), () => connection.Transaction().Delete(path), () => client.ReadBatch().GetData(path),
-            () => new SharedCounter(connection, path), () => new DistributedQueue(connection, path),
-            () => new DistributedBarrier(connection, path), () => new DistributedDoubleBarrier(client, path, 2),
-            () => new ServiceRegistry(connection, path), () => connection.GetDataAsync(path, Cancel).AsTask(),
-            () => TreeCache.OpenAsync(connection, path, cancellationToken: Cancel).AsTask(),
-            () => GroupMembership.JoinAsync(connection, path, "me", cancellationToken: Cancel).AsTask(),
+            () => connection.Counter(path), () => connection.Queue(path),
+            () => connection.Barrier(path), () => connection.DoubleBarrier(path, 2),
+            () => new QuorateConnection(At(ensemble) with { ServicesRoot = path }),
+            () => connection.GetDataAsync(path, Cancel).AsTask(),
+            () => connection.OpenTreeCacheAsync(path, cancellationToken: Cancel).AsTask(),
+            () => connection.JoinGroupAsync(path, "me", cancellationToken: Cancel).AsTask(),
         ];
         foreach (var call in calls)
         {
@@ -138,7 +139,7 @@ public class QuorateConnectionTests
                 Assert.All(seen, former => Assert.True(former.Ended.IsCompleted));
                 seen.Add(client);
                 if (seen.Count < 3)
-                    ensemble.ExpireSession(client.Session);
+                    ensemble.ExpireSession(client.Id);
                 else
                     await connection.DisposeAsync();
             }
@@ -148,18 +149,82 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task Every_session_is_prepared_before_a_caller_gets_it()
+    public async Task Every_session_has_the_credential()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        await using var connection = new QuorateConnection(
-            At(ensemble), (client, cancellation) => client.AddAuthAsync("digest", "me:secret"u8.ToArray(), cancellation));
+        await using var connection = new QuorateConnection(At(ensemble) with { Credential = "me:secret" });
         for (var round = 0; round < 2; round++)
         {
             var client = await connection.GetSessionAsync(Cancel);
             Assert.Contains(new QuorateIdentity("digest", "me"), await client.WhoAmIAsync(Cancel));
-            ensemble.ExpireSession(client.Session);
+            ensemble.ExpireSession(client.Id);
             await client.Ended.WaitAsync(Cancel);
         }
+    }
+
+    [Fact]
+    public async Task The_default_ACL_applies_to_the_chroot_and_to_every_create_without_its_own()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var connection = new QuorateConnection(At(ensemble) with
+        {
+            ConnectionString = "member-1/teams/app",
+            CreateChroot = true,
+            Credential = "me:secret",
+            DefaultAcl = AclRule.Creator,
+        });
+        var session = await connection.GetSessionAsync(Cancel);
+        await connection.EnsureExistsAsync("/parent/child", Cancel);
+        await connection.CreateAsync("/created", cancellationToken: Cancel);
+        await connection.Transaction().Create("/committed").Create("/open", acl: AclRule.Open).CommitAsync(Cancel);
+        await session.Transaction().Create("/of-session").CommitAsync(Cancel);
+        await using var lease = await connection.Lock("/locks/a").AcquireAsync(cancellationToken: Cancel);
+        await lease.Transaction().Create("/guarded").CommitAsync(Cancel);
+
+        foreach (var path in (string[])["/", "/parent", "/parent/child", "/created", "/committed", "/of-session", "/locks", "/guarded"])
+            Assert.StartsWith("me:", Assert.Single((await session.GetAclAsync(path, Cancel)).Entries).Id, StringComparison.Ordinal);
+        Assert.Equal(AclRule.Open, (await session.GetAclAsync("/open", Cancel)).Entries);
+    }
+
+    [Fact]
+    public async Task A_connection_checks_and_copies_its_options()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        Assert.Throws<ArgumentException>(() => new QuorateConnection(At(ensemble) with { DefaultAcl = [] }));
+        var refusal = Assert.Throws<ArgumentException>(() => new QuorateConnection(At(ensemble) with { Credential = "hunter2" }));
+        Assert.DoesNotContain("hunter2", refusal.Message, StringComparison.Ordinal);
+
+        List<AclRule> acl = [.. AclRule.ReadOnly];
+        var options = At(ensemble) with { Credential = "me:hunter2", DefaultAcl = acl };
+        Assert.DoesNotContain("hunter2", options.ToString(), StringComparison.Ordinal);
+        await using var connection = new QuorateConnection(options);
+        options.ConnectionString = "elsewhere";
+        acl.Clear();
+        await connection.CreateAsync("/a", cancellationToken: Cancel);
+        Assert.Equal(AclRule.ReadOnly, (await connection.Current!.GetAclAsync("/a", Cancel)).Entries);
+    }
+
+    [Fact]
+    public void An_application_can_neither_open_nor_close_a_session()
+    {
+        Assert.Empty(typeof(QuorateSession).GetInterfaces().Intersect([typeof(IDisposable), typeof(IAsyncDisposable)]));
+        Assert.DoesNotContain(
+            typeof(QuorateSession).GetMethods(), static method => method.IsStatic || method.Name is "Dispose" or "DisposeAsync");
+    }
+
+    [Fact]
+    public async Task A_double_barrier_fails_with_its_session_and_is_entered_again_in_the_next()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var connection = new QuorateConnection(At(ensemble));
+        var barrier = connection.DoubleBarrier("/rounds", participants: 1);
+        await barrier.EnterAsync(Cancel);
+        var first = connection.Current!;
+        ensemble.ExpireSession(first.Id);
+        await first.Ended.WaitAsync(Cancel);
+        await Assert.ThrowsAsync<SessionExpiredException>(async () => await barrier.LeaveAsync(Cancel));
+        await barrier.EnterAsync(Cancel);
+        await barrier.LeaveAsync(Cancel);
     }
 
     [Fact]
@@ -203,7 +268,7 @@ public class QuorateConnectionTests
         {
             if (++seen == 3)
                 break;
-            ensemble.ExpireSession(client.Session);
+            ensemble.ExpireSession(client.Id);
         }
         Assert.True(isTold);
         while (reported.Distinct().Count() < 2)

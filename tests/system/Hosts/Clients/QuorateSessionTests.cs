@@ -62,7 +62,7 @@ public abstract class QuorateSessionTests : TwoServers
                 (await client.CreateAsync("/q/n-", kind: ZnodeKind.EphemeralSequential, cancellationToken: Cancel)).Path);
             var second = await client.CreateAsync("/q/n-", kind: ZnodeKind.EphemeralSequential, cancellationToken: Cancel);
             Assert.Equal("/q/n-0000000001", second.Path);
-            Assert.Equal(client.Session, second.Stat.EphemeralOwner);
+            Assert.Equal(client.Id, second.Stat.EphemeralOwner);
             Assert.Equal(2, (await client.GetEphemeralsAsync("/q", Cancel)).Count);
         }
         await watcher.SyncAsync(Cancel);

@@ -22,12 +22,12 @@ public class ReconnectTests
         await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
         await using var watch = await client.WatchAsync("/mine", cancellationToken: Cancel);
-        var session = client.Session;
+        var session = client.Id;
         foreach (var member in ensemble.Members)
         {
             member.Kill();
             Assert.NotNull(await RecipeRetries.Retry(() => client.ExistsAsync("/mine", Cancel)));
-            Assert.Equal(session, client.Session);
+            Assert.Equal(session, client.Id);
             member.Restart();
         }
         await RecipeRetries.Retry(() => client.SetDataAsync("/mine", "x"u8.ToArray(), cancellationToken: Cancel));
@@ -67,7 +67,7 @@ public class ReconnectTests
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
-        ensemble.ExpireSession(client.Session);
+        ensemble.ExpireSession(client.Id);
         Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(Cancel));
         var expired = await Assert.ThrowsAsync<SessionExpiredException>(async () => await client.ExistsAsync("/mine", Cancel));
         Assert.Equal("/mine", expired.Path);

@@ -13,7 +13,7 @@ internal sealed class ScriptedServer : ClientTransport
 
     private int _connections;
 
-    public override TimeProvider Time => TimeProvider.System;
+    internal override TimeProvider Time => TimeProvider.System;
 
     /// <summary>Returns the complete frame that answers a request, without its length prefix, or null for no reply.</summary>
     public Func<int, OpCode, byte[]?> Answer { get; set; } = static (xid, _) => Reply(xid).ToArray();
@@ -26,7 +26,7 @@ internal sealed class ScriptedServer : ClientTransport
 
     public static JuteBytes Reply(int xid, int error = Ok) => new JuteBytes().Int(xid).Long(1).Int(error);
 
-    public override IClientLink Connect(ServerAddress server, ILinkOwner owner)
+    internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
         Interlocked.Increment(ref _connections);
         ThrowIfAsked(nameof(Connect));

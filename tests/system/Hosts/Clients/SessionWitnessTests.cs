@@ -235,7 +235,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         var path = Assert.Single(Directory.GetFiles(_folder["new"]));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
         var expected = new SessionFile(
-            [new("127.0.0.1", _server!.Port)], client.Session, client.SessionPassword, Linux.Self(), options.LockDelay);
+            [new("127.0.0.1", _server!.Port)], client.Id, client.SessionPassword, Linux.Self(), options.LockDelay);
         Assert.Equal(expected.Format(), await File.ReadAllTextAsync(path, cancel));
         await client.DisposeAsync();
         Assert.Empty(Directory.GetFiles(_folder["new"]));
@@ -302,7 +302,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     {
         var stop = _stop.Token;
         var witness = new SessionWitness(
-            _folder.Path, options ?? Options, [("digest", "user:secret"u8.ToArray())],
+            _folder.Path, (options ?? Options) with { Credential = "user:secret" },
             line => _log.Log(LogLevel.Information, default, line, null, static (text, _) => text));
         var thread = new Thread(() => witness.Run(grace, stop)) { IsBackground = true };
         thread.Start();
@@ -343,9 +343,9 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     {
         var cable = new BreakableTransport(new TcpTransport());
         var client = await Connect(Options with { Transport = cable });
-        await client.CreateAsync($"/{client.Session}", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
+        await client.CreateAsync($"/{client.Id}", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
         cable.Cut();
-        return new([new("127.0.0.1", _server!.Port)], client.Session, client.SessionPassword, owner, TimeSpan.Zero);
+        return new([new("127.0.0.1", _server!.Port)], client.Id, client.SessionPassword, owner, TimeSpan.Zero);
     }
 
     private async Task<SessionFile> Hold(ProcessIdentity owner)

@@ -38,7 +38,7 @@ public class TelemetryTests
         ensemble.Members[0].Kill();
         ensemble.Members[0].Restart();
         await back.Task.WaitAsync(Cancel);
-        ensemble.ExpireSession(client.Session);
+        ensemble.ExpireSession(client.Id);
         await foreach (var next in connection.GetSessionsAsync(Cancel))
             if (next != client)
                 break;

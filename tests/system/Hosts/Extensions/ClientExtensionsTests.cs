@@ -24,7 +24,7 @@ public class ClientExtensionsTests
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration.AddInMemoryCollection([new("QuorateClient:ConnectionString", "member-1,member-2,member-3")]);
         builder.Configuration.AddInMemoryCollection(settings.Select(setting => KeyValuePair.Create(setting.Key, (string?)setting.Value)));
-        builder.Services.AddSingleton<ClientTransport>(new MemoryTransport(ensemble));
+        builder.Services.UseTransport(new MemoryTransport(ensemble));
         builder.Services.AddQuorateClient(static options => options.DrainTime = TimeSpan.Zero);
         return builder;
     }
@@ -191,7 +191,7 @@ public class ClientExtensionsTests
             await client.CreateAsync(path, Encoding.UTF8.GetBytes(value), cancellationToken: Cancel);
         using var settings = new ConfigurationManager();
         settings.AddInMemoryCollection([new("QuorateClient:ConnectionString", "member-2"), new("Name", "before")]);
-        settings.AddQuorate("/app", transport: new MemoryTransport(ensemble));
+        settings.AddQuorate("/app", configure: options => options.Transport = new MemoryTransport(ensemble));
         Assert.Equal(("10", "one", ""), (settings["Orders:Limit"], settings["name"], settings["Empty"]));
         Assert.Null(settings["Orders"]);
         var reloaded = new TaskCompletionSource();
@@ -210,8 +210,7 @@ public class ClientExtensionsTests
             new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         await client.CreateAsync("/app", cancellationToken: Cancel);
         using var settings = new ConfigurationManager();
-        settings.AddQuorate(
-            "/app", configure: static options => options.ConnectionString = "member-1", transport: new MemoryTransport(ensemble));
+        settings.AddQuorate("/app", configure: options => options.ConnectionString = ensemble.ConnectionString);
         foreach (var name in (string[])["/app/a", "/app/b"])
         {
             var told = new TaskCompletionSource();
@@ -254,7 +253,7 @@ public class ClientExtensionsTests
         var builder = Application(ensemble);
         using var log = new Notes();
         builder.Logging.AddProvider(log);
-        builder.Configuration.AddQuorate("/app", transport: new MemoryTransport(ensemble));
+        builder.Configuration.AddQuorate("/app", configure: options => options.Transport = new MemoryTransport(ensemble));
         using var host = builder.Build();
         await host.StartAsync(Cancel);
         using var listening = ChangeToken.OnChange(((IConfiguration)builder.Configuration).GetReloadToken, () =>
@@ -277,6 +276,74 @@ public class ClientExtensionsTests
         await host.StopAsync(Cancel);
     }
 
+    [Theory]
+    [InlineData("/app/Secrets")]
+    [InlineData("/app/Secrets/Database")]
+    public async Task A_required_setting_that_may_not_be_read_fails_the_load_and_is_named(string hidden)
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var owner = await WriteSettings(ensemble);
+        await Protect(owner, hidden);
+        using var settings = new ConfigurationManager();
+        var refusal = Assert.Throws<InvalidOperationException>(() => settings.AddQuorate("/app", configure: As(ensemble, "me:mistyped")));
+        Assert.Contains($"{hidden} is not permitted", refusal.Message, StringComparison.Ordinal);
+
+        using var permitted = new ConfigurationManager();
+        permitted.AddQuorate("/app", configure: As(ensemble, "me:secret"));
+        Assert.Equal("production", permitted["Secrets:Database"]);
+    }
+
+    [Fact]
+    public async Task An_optional_setting_that_may_not_be_read_is_logged()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var owner = await WriteSettings(ensemble);
+        await Protect(owner, "/app/Secrets/Database");
+        var builder = Application(ensemble);
+        using var log = new Notes();
+        builder.Logging.AddProvider(log);
+        builder.Configuration.AddQuorate("/app", optional: true, As(ensemble, "me:mistyped"));
+        using var host = builder.Build();
+        await host.StartAsync(Cancel);
+        await Until(() => log.Says("/app/Secrets/Database", "does not allow reading") && builder.Configuration["Limit"] == "1");
+        Assert.Null(builder.Configuration["Secrets"]);   // not an empty value, although it has no children that can be read
+        await host.StopAsync(Cancel);
+    }
+
+    [Fact]
+    public async Task A_setting_that_may_no_longer_be_read_is_logged_and_keeps_its_value()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var owner = await WriteSettings(ensemble);
+        var builder = Application(ensemble, ("Secrets:Database", "development"));
+        using var log = new Notes();
+        builder.Logging.AddProvider(log);
+        builder.Configuration.AddQuorate("/app", configure: As(ensemble, "other:secret"));
+        using var host = builder.Build();
+        await host.StartAsync(Cancel);
+        await Protect(owner, "/app/Secrets");
+        BreakConnections(ensemble);
+        await Until(() => log.Says("/app/Secrets", "does not allow reading"));
+        await RecipeRetries.Retry(() => owner.SetDataAsync("/app/Limit", "2"u8.ToArray(), cancellationToken: Cancel));
+        await Until(() => builder.Configuration["Limit"] == "2");
+        Assert.Equal("production", builder.Configuration["Secrets:Database"]);
+        await host.StopAsync(Cancel);
+    }
+
+    private static async Task<QuorateConnection> WriteSettings(MemoryEnsemble ensemble)
+    {
+        var owner = new QuorateConnection(new QuorateOptions { ConnectionString = ensemble.ConnectionString, Credential = "me:secret" });
+        await owner.Transaction().Create("/app").Create("/app/Limit", "1"u8.ToArray()).Create("/app/Secrets")
+            .Create("/app/Secrets/Database", "production"u8.ToArray()).CommitAsync(Cancel);
+        return owner;
+    }
+
+    private static async Task Protect(QuorateConnection owner, string path) =>
+        await (await owner.GetSessionAsync(Cancel)).SetAclAsync(path, AclRule.Creator, cancellationToken: Cancel);
+
+    private static Action<QuorateOptions> As(MemoryEnsemble ensemble, string credential) =>
+        options => (options.ConnectionString, options.Credential) = (ensemble.ConnectionString, credential);
+
     [Fact]
     public async Task Optional_settings_that_arrive_late_are_reported_as_a_change()
     {
@@ -287,8 +354,8 @@ public class ClientExtensionsTests
         await client.CreateAsync("/app/Limit", "1"u8.ToArray(), cancellationToken: Cancel);
         var slow = new SlowTransport(new MemoryTransport(ensemble));
         using var settings = new ConfigurationManager();
-        settings.AddQuorate("/app", optional: true, static options =>
-            (options.ConnectionString, options.ConnectTimeout) = ("member-1", TimeSpan.FromMilliseconds(500)), slow);
+        settings.AddQuorate("/app", optional: true, options =>
+            (options.ConnectionString, options.ConnectTimeout, options.Transport) = ("member-1", TimeSpan.FromMilliseconds(500), slow));
         var told = new TaskCompletionSource();
         using var listening = ChangeToken.OnChange(((IConfiguration)settings).GetReloadToken, () => told.TrySetResult());
         slow.Continue();
@@ -314,9 +381,10 @@ public class ClientExtensionsTests
     {
         private readonly TaskCompletionSource _goesOn = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public override TimeProvider Time => inner.Time;
+        internal override TimeProvider Time => inner.Time;
 
-        public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => new Link(inner.Connect(server, owner), _goesOn.Task);
+        internal override IClientLink Connect(ServerAddress server, ILinkOwner owner) =>
+            new Link(inner.Connect(server, owner), _goesOn.Task);
 
         public void Continue() => _goesOn.SetResult();
 
@@ -367,15 +435,14 @@ public class ClientExtensionsTests
     {
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();
-        void Configure(QuorateClientOptions options) =>
-            (options.ConnectionString, options.ConnectTimeout) = ("member-1", TimeSpan.FromMilliseconds(100));
+        void Configure(QuorateOptions options) =>
+            (options.ConnectionString, options.ConnectTimeout) = (ensemble.ConnectionString, TimeSpan.FromMilliseconds(100));
         using var settings = new ConfigurationManager();
-        var refusal = Assert.Throws<InvalidOperationException>(
-            () => settings.AddQuorate("/app", configure: Configure, transport: new MemoryTransport(ensemble)));
+        var refusal = Assert.Throws<InvalidOperationException>(() => settings.AddQuorate("/app", configure: Configure));
         Assert.Contains("/app", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("member-1", refusal.Message, StringComparison.Ordinal);
         using var others = new ConfigurationManager();
-        others.AddQuorate("/app", optional: true, Configure, new MemoryTransport(ensemble));
+        others.AddQuorate("/app", optional: true, Configure);
         Assert.Null(others["anything"]);
         using var none = new ConfigurationManager();
         Assert.Contains("ConnectionStrings:quorate", Assert.Throws<ArgumentException>(() => none.AddQuorate("/app")).Message,

@@ -24,7 +24,7 @@ public sealed class ConnectionRegistrationTests
             "QuorateClient:UseTls=true", "QuorateClient:ServicesRoot=/all", "QuorateClient:main:ServicesRoot=/main",
             "QuorateClient:main:ConnectionString=section", "QuorateClient:main:Credential=from:section", "ConnectionStrings:main=aspire"]);
         using var host = builder.Build();
-        var read = host.Services.GetRequiredService<IOptions<QuorateClientOptions>>().Value;
+        var read = host.Services.GetRequiredService<IOptions<QuorateOptions>>().Value;
         Assert.Equal((true, "/main", "aspire", "from:code"), (read.UseTls, read.ServicesRoot, read.ConnectionString, read.Credential));
     }
 
@@ -48,7 +48,7 @@ public sealed class ConnectionRegistrationTests
         await host.StopAsync(Cancel);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => Counter("west").GetAsync(Cancel).AsTask());
 
-        SharedCounter Counter(string? key) => new(host.Services.GetRequiredKeyedService<QuorateConnection>(key), "/count");
+        SharedCounter Counter(string? key) => host.Services.GetRequiredKeyedService<QuorateConnection>(key).Counter("/count");
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class ConnectionRegistrationTests
     {
         Assert.True(ServiceEndpointQuery.TryParse(address, out var query));
         var source = new RegistryEndpoints(
-            new(new QuorateConnection("unused")), Options.Create(new QuorateClientOptions()), Options.Create(new ServiceDiscoveryOptions()),
+            new QuorateConnection("unused").Registry, Options.Create(new QuorateOptions()), Options.Create(new ServiceDiscoveryOptions()),
             NullLogger<ServiceRegistry>.Instance);
         Assert.Equal(isService, source.TryCreateProvider(query, out _));
     }

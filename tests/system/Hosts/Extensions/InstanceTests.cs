@@ -32,7 +32,7 @@ public sealed class InstanceTests : IDisposable
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(_log);
-        builder.Services.AddSingleton<ClientTransport>(new TransportFrom(new MemoryTransport(_ensemble), IPAddress.Parse(localAddress)));
+        builder.Services.UseTransport(new TransportFrom(new MemoryTransport(_ensemble), IPAddress.Parse(localAddress)));
         builder.Services.AddQuorateClient(static options => (options.ConnectionString, options.DrainTime) = ("member-1", TimeSpan.Zero));
         return builder;
     }
@@ -148,8 +148,7 @@ public sealed class InstanceTests : IDisposable
     {
         var builder = Application();
         builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
-        builder.Configuration.AddQuorate(
-            "/settings", configure: static options => options.ConnectionString = "member-1", transport: new MemoryTransport(_ensemble));
+        builder.Configuration.AddQuorate("/settings", configure: options => options.ConnectionString = _ensemble.ConnectionString);
         await Found(builder);
         Assert.Empty(_log.Complaints);
     }
@@ -275,9 +274,9 @@ public sealed class InstanceTests : IDisposable
     /// <summary>Connections of another transport, with a local address that the test chooses.</summary>
     private sealed class TransportFrom(ClientTransport inner, IPAddress address) : ClientTransport
     {
-        public override TimeProvider Time => inner.Time;
+        internal override TimeProvider Time => inner.Time;
 
-        public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => new Link(inner.Connect(server, owner), address);
+        internal override IClientLink Connect(ServerAddress server, ILinkOwner owner) => new Link(inner.Connect(server, owner), address);
 
         private sealed class Link(IClientLink inner, IPAddress address) : IClientLink
         {

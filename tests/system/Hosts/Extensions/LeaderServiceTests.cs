@@ -236,7 +236,7 @@ public sealed class LeaderServiceTests : IDisposable
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(new LogLinesProvider(_log));
-        builder.Services.AddSingleton<ClientTransport>(network ?? new(_ensemble)).AddSingleton(_calls);
+        builder.Services.UseTransport(network ?? new MemoryTransport(_ensemble)).AddSingleton(_calls);
         builder.Services.AddLeaderService<Job>("/job", healthCheck: healthCheck);
         builder.Services.AddHealthChecks().AddCheck("database", () => new(_database));
         builder.AddQuorateClient("quorate", static options => options.ConnectionString = "member-1");

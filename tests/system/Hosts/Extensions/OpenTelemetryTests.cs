@@ -47,7 +47,7 @@ public sealed class OpenTelemetryTests
         var (builder, network) = (Host.CreateEmptyApplicationBuilder(new()), new MemoryTransport(ensemble));
         builder.AddQuorateClient("quorate", options =>
             (options.ConnectionString, options.DisableMetrics, options.DisableTracing) = ("member-1", isDisabled, isDisabled));
-        builder.Services.AddSingleton<ClientTransport>(network).AddOpenTelemetry()
+        builder.Services.UseTransport(network).AddOpenTelemetry()
             .WithTracing(tracing => tracing.AddProcessor(new SimpleActivityExportProcessor(spans)))
             .WithMetrics(metrics => metrics.AddReader(new BaseExportingMetricReader(points)));
         using var host = builder.Build();

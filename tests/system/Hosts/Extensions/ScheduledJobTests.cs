@@ -342,7 +342,7 @@ public sealed class ScheduledJobTests : IDisposable
         var builder = Host.CreateEmptyApplicationBuilder(new());
         // The log of health checks would repeat what the tests look for.
         builder.Logging.AddProvider(new LogLinesProvider(_log)).AddFilter("Microsoft", LogLevel.None);
-        builder.Services.AddSingleton(network ?? new MemoryTransport(_ensemble)).AddSingleton(_calls);
+        builder.Services.UseTransport(network ?? new MemoryTransport(_ensemble)).AddSingleton(_calls);
         builder.Services.AddScheduledJob<Job>(_path, schedule, configure);
         builder.AddQuorateClient("quorate", static options => options.ConnectionString = "member-1");
         var host = builder.Build();
@@ -405,9 +405,9 @@ public sealed class ScheduledJobTests : IDisposable
     {
         public TaskCompletionSource Lost { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public override TimeProvider Time => network.Time;
+        internal override TimeProvider Time => network.Time;
 
-        public override IClientLink Connect(ServerAddress server, ILinkOwner owner)
+        internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
         {
             var link = new Link(this, owner);
             link.Inner = network.Connect(server, link);

@@ -49,7 +49,11 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         var transport = new MemoryTransport(_ensemble);
         transport.CutOff();
         using var settings = new ConfigurationManager();
-        settings.AddQuorate("/app", optional: true, Configure, transport);
+        settings.AddQuorate("/app", optional: true, options =>
+        {
+            Configure(options);
+            options.Transport = transport;
+        });
         Assert.Equal("10", settings["Orders:Limit"]);
         await _connection.DeleteAsync("/app/Orders/Limit", cancellationToken: Cancel);
         transport.Heal();
@@ -94,7 +98,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         Assert.Throws<InvalidOperationException>(() => StartCutOff("/app", optional: false));
     }
 
-    private void Configure(QuorateClientOptions options) =>
+    private void Configure(QuorateOptions options) =>
         (options.ConnectionString, options.ServicesCacheDirectory) = (_ensemble.ConnectionString, Cache);
 
     private ConfigurationManager StartCutOff(string path, bool optional, string? servers = null)
@@ -103,13 +107,14 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         transport.CutOff();
         var settings = new ConfigurationManager();
         settings.AddInMemoryCollection([new("QuorateClient:ConnectTimeout", "00:00:00.05")]);
-        settings.AddQuorate(path, optional, ConfigureServers, transport);
+        settings.AddQuorate(path, optional, ConfigureServers);
         return settings;
 
-        void ConfigureServers(QuorateClientOptions options)
+        void ConfigureServers(QuorateOptions options)
         {
             Configure(options);
             options.ConnectionString = servers ?? options.ConnectionString;
+            options.Transport = transport;
         }
     }
 }

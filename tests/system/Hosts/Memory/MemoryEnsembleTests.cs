@@ -82,10 +82,10 @@ public class MemoryEnsembleTests
         await using var client = await Connect(new(ensemble), 1, 2, 3);
         await using var election = client.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
-        var (session, began) = (client.Session, client.Now);
+        var (session, began) = (client.Id, client.Now);
         ensemble.Advance(TimeSpan.FromMinutes(5));
         Assert.Equal(TimeSpan.FromMinutes(5), client.Now - began);
-        Assert.Equal((SessionState.Connected, session), (client.State, client.Session));
+        Assert.Equal((SessionState.Connected, session), (client.State, client.Id));
         Assert.True(master.MayAct);
         Assert.NotNull(await client.ExistsAsync("/master", Cancel));
     }
@@ -146,7 +146,7 @@ public class MemoryEnsembleTests
         await using var client = await QuorateSession.ConnectAsync(
             new QuorateOptions { ConnectionString = "member-1", Transport = transport, SessionTimeout = TimeSpan.FromMinutes(5) },
             Cancel);
-        var session = client.Session;
+        var session = client.Id;
         transport.CutOff();
         var lost = client.CreateAsync("/lost", cancellationToken: Cancel);
         SpinWait.SpinUntil(() => transport.HasLost);
@@ -154,6 +154,6 @@ public class MemoryEnsembleTests
         transport.Heal();
         await Assert.ThrowsAsync<UnknownOutcomeException>(async () => await lost);
         Assert.Null(await client.ExistsAsync("/lost", Cancel));
-        Assert.Equal(session, client.Session);
+        Assert.Equal(session, client.Id);
     }
 }

@@ -10,7 +10,7 @@ internal sealed class BarrierRounds(int participants, int rounds)
     /// <summary>Takes part in all rounds as one of the parties.</summary>
     public async Task TakePart(QuorateSession client, CancellationToken cancellation)
     {
-        var barrier = new DistributedDoubleBarrier(client, "/meet", participants);
+        var barrier = client.DoubleBarrier("/meet", participants);
         for (var round = 0; round < rounds; round++)
         {
             Interlocked.Increment(ref _entering[round]);

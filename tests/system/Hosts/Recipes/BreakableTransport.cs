@@ -7,7 +7,7 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
     private readonly List<Link> _links = [];
     private bool _isCut;
 
-    public override TimeProvider Time => inner.Time;
+    internal override TimeProvider Time => inner.Time;
 
     /// <summary>The bytes that the servers have sent since the last <see cref="Cut"/>.</summary>
     public long BytesReceived
@@ -19,7 +19,7 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
         }
     }
 
-    public override IClientLink Connect(ServerAddress server, ILinkOwner owner)
+    internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
         lock (_gate)
         {

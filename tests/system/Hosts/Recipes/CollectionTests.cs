@@ -21,9 +21,9 @@ public abstract class CollectionTests : TwoServers
         await using var one = await Connect();
         await using var other = await Connect();
         var sums = await Task.WhenAll(
-            Enumerable.Range(0, 40).Select(i => new SharedCounter(i % 2 == 0 ? one : other, "/c/n").AddAsync(1, Cancel).AsTask()));
+            Enumerable.Range(0, 40).Select(i => (i % 2 == 0 ? one : other).Counter("/c/n").AddAsync(1, Cancel).AsTask()));
         Assert.Equal(Enumerable.Range(1, 40).Select(i => (long)i), sums.Order());
-        var counter = new SharedCounter(one, "/c/n");
+        var counter = one.Counter("/c/n");
         Assert.False(await counter.TrySetAsync(39, 7, Cancel));
         Assert.True(await counter.TrySetAsync(40, -7, Cancel));
         Assert.Equal(-7, await counter.GetAsync(Cancel));
@@ -36,11 +36,11 @@ public abstract class CollectionTests : TwoServers
         await using var client = await Connect();
         await client.CreateAsync("/words", "many"u8.ToArray(), cancellationToken: Cancel);
         var refusal =
-            await Assert.ThrowsAsync<InvalidDataException>(() => new SharedCounter(client, "/words").AddAsync(1, Cancel).AsTask());
+            await Assert.ThrowsAsync<InvalidDataException>(() => client.Counter("/words").AddAsync(1, Cancel).AsTask());
         Assert.Contains("/words", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("many", refusal.Message, StringComparison.Ordinal);
-        await new SharedCounter(client, "/max").AddAsync(long.MaxValue, Cancel);
-        await Assert.ThrowsAsync<OverflowException>(() => new SharedCounter(client, "/max").AddAsync(1, Cancel).AsTask());
+        await client.Counter("/max").AddAsync(long.MaxValue, Cancel);
+        await Assert.ThrowsAsync<OverflowException>(() => client.Counter("/max").AddAsync(1, Cancel).AsTask());
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public abstract class CollectionTests : TwoServers
         await using var stranger = await Connect();
         await owner.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);
         await owner.CreateAsync("/private", acl: AclRule.Creator, cancellationToken: Cancel);
-        var queue = new DistributedQueue(stranger, "/private/work/queue");
+        var queue = stranger.Queue("/private/work/queue");
         await Assert.ThrowsAsync<NoAuthException>(() => queue.EnqueueAsync(Bytes(1), Cancel).AsTask());
         await Assert.ThrowsAsync<NoAuthException>(() => queue.DequeueAsync(Cancel).AsTask());
         await Assert.ThrowsAsync<NoAuthException>(() => stranger.EnsureExistsAsync("/private/a/b/c", Cancel).AsTask());
@@ -60,7 +60,7 @@ public abstract class CollectionTests : TwoServers
     public async Task A_queue_returns_items_in_order()
     {
         await using var client = await Connect();
-        var queue = new DistributedQueue(client, "/queue");
+        var queue = client.Queue("/queue");
         Assert.Null(await queue.TryDequeueAsync(Cancel));
         for (var i = 0; i < 5; i++)
             await queue.EnqueueAsync(Bytes(i), Cancel);
@@ -78,13 +78,13 @@ public abstract class CollectionTests : TwoServers
         await using var other = await Connect();
         var takers = Enumerable.Range(0, 6).Select(async i =>
         {
-            var queue = new DistributedQueue(i % 2 == 0 ? one : other, "/queue");
+            var queue = (i % 2 == 0 ? one : other).Queue("/queue");
             var taken = new List<int>();
             while (Number(await queue.DequeueAsync(Cancel)) is var item && item >= 0)
                 taken.Add(item);
             return taken;
         }).ToArray();
-        var source = new DistributedQueue(producer, "/queue");
+        var source = producer.Queue("/queue");
         for (var i = 0; i < 30; i++)
             await source.EnqueueAsync(Bytes(i), Cancel);
         for (var i = 0; i < takers.Length; i++)
@@ -99,13 +99,13 @@ public abstract class CollectionTests : TwoServers
         await using var client = await Connect();
         await using var other = await Connect();
         using var timeout = new CancellationTokenSource();
-        var first = new DistributedQueue(client, "/queue").DequeueAsync(timeout.Token);
+        var first = client.Queue("/queue").DequeueAsync(timeout.Token);
         while ((await other.ExistsAsync("/queue/line", Cancel))?.NumChildren is not 1)
             await Task.Delay(5, Cancel);
-        var second = new DistributedQueue(other, "/queue").DequeueAsync(Cancel);
+        var second = other.Queue("/queue").DequeueAsync(Cancel);
         await timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.AsTask());
-        await new DistributedQueue(other, "/queue").EnqueueAsync(Bytes(7), Cancel);
+        await other.Queue("/queue").EnqueueAsync(Bytes(7), Cancel);
         Assert.Equal(7, Number(await second));
     }
 
@@ -114,11 +114,11 @@ public abstract class CollectionTests : TwoServers
     {
         await using var client = await Connect();
         await using var other = await Connect();
-        var barrier = new DistributedBarrier(client, "/gates/one");
+        var barrier = client.Barrier("/gates/one");
         await barrier.WaitAsync(Cancel);
         Assert.True(await barrier.RaiseAsync(Cancel));
         Assert.False(await barrier.RaiseAsync(Cancel));
-        var waiting = Enumerable.Range(0, 4).Select(_ => new DistributedBarrier(other, "/gates/one").WaitAsync(Cancel).AsTask())
+        var waiting = Enumerable.Range(0, 4).Select(_ => other.Barrier("/gates/one").WaitAsync(Cancel).AsTask())
             .ToArray();
         for (var i = 0; i < 5; i++)
         {
@@ -147,14 +147,14 @@ public abstract class CollectionTests : TwoServers
         await using var client = await Connect();
         await using var other = await Connect();
         using var timeout = new CancellationTokenSource();
-        var gone = new DistributedDoubleBarrier(client, "/meet", 2, "gone").EnterAsync(timeout.Token);
+        var gone = client.DoubleBarrier("/meet", 2, "gone").EnterAsync(timeout.Token);
         while (await other.ExistsAsync("/meet/gone", Cancel) is null)
             await Task.Delay(5, Cancel);
         await timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => gone.AsTask());
         while (await other.ExistsAsync("/meet/gone", Cancel) is not null)
             await Task.Delay(5, Cancel);
-        var first = new DistributedDoubleBarrier(client, "/meet", 2, "first").EnterAsync(Cancel);
+        var first = client.DoubleBarrier("/meet", 2, "first").EnterAsync(Cancel);
         while (await other.ExistsAsync("/meet/first", Cancel) is null)
             await Task.Delay(5, Cancel);
         for (var i = 0; i < 5; i++)
@@ -165,10 +165,10 @@ public abstract class CollectionTests : TwoServers
         await client.SyncAsync(Cancel);
         Assert.False(first.IsCompleted);
         await Assert.ThrowsAsync<NodeExistsException>(
-            () => new DistributedDoubleBarrier(other, "/meet", 2, "first").EnterAsync(Cancel).AsTask());
-        await Task.WhenAll(first.AsTask(), new DistributedDoubleBarrier(other, "/meet", 2, "second").EnterAsync(Cancel).AsTask());
+            () => other.DoubleBarrier("/meet", 2, "first").EnterAsync(Cancel).AsTask());
+        await Task.WhenAll(first.AsTask(), other.DoubleBarrier("/meet", 2, "second").EnterAsync(Cancel).AsTask());
         foreach (var name in (string[])["ready", "a/b", "", ".."])
-            Assert.Throws<ArgumentException>(() => new DistributedDoubleBarrier(client, "/meet", 2, name));
+            Assert.Throws<ArgumentException>(() => client.DoubleBarrier("/meet", 2, name));
     }
 
     [Fact]
@@ -176,15 +176,15 @@ public abstract class CollectionTests : TwoServers
     {
         await using var client = await Connect();
         var other = await Connect();
-        var barrier = new DistributedDoubleBarrier(client, "/meet", 2);
+        var barrier = client.DoubleBarrier("/meet", 2);
         await Task.WhenAll(
-            barrier.EnterAsync(Cancel).AsTask(), new DistributedDoubleBarrier(other, "/meet", 2).EnterAsync(Cancel).AsTask());
+            barrier.EnterAsync(Cancel).AsTask(), other.DoubleBarrier("/meet", 2).EnterAsync(Cancel).AsTask());
         var leaving = barrier.LeaveAsync(Cancel);
         await other.DisposeAsync();
         await leaving;
         await using var third = await Connect();
         await Task.WhenAll(
-            barrier.EnterAsync(Cancel).AsTask(), new DistributedDoubleBarrier(third, "/meet", 2).EnterAsync(Cancel).AsTask());
+            barrier.EnterAsync(Cancel).AsTask(), third.DoubleBarrier("/meet", 2).EnterAsync(Cancel).AsTask());
     }
 
     [Fact]
@@ -192,8 +192,8 @@ public abstract class CollectionTests : TwoServers
     {
         await using var one = Connection();
         await using var other = Connection();
-        await using var first = await GroupMembership.JoinAsync(one, "/groups/g", "first", Bytes(1), Cancel);
-        var second = await GroupMembership.JoinAsync(other, "/groups/g", "second", Bytes(2), Cancel);
+        await using var first = await one.JoinGroupAsync("/groups/g", "first", Bytes(1), Cancel);
+        var second = await other.JoinGroupAsync("/groups/g", "second", Bytes(2), Cancel);
         await foreach (var members in first.ReadChangesAsync(Cancel))
             if (members.Select(member => member.Name).SequenceEqual(["first", "second"]))
                 break;
@@ -202,7 +202,7 @@ public abstract class CollectionTests : TwoServers
         await foreach (var members in first.ReadChangesAsync(Cancel))
             if (members.Select(member => member.Name).SequenceEqual(["first"]))
                 break;
-        await Assert.ThrowsAsync<ArgumentException>(() => GroupMembership.JoinAsync(one, "/groups/g", "a/b", default, Cancel).AsTask());
+        await Assert.ThrowsAsync<ArgumentException>(() => one.JoinGroupAsync("/groups/g", "a/b", default, Cancel).AsTask());
     }
 }
 

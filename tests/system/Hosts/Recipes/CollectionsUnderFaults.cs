@@ -46,7 +46,7 @@ public class CollectionsUnderFaults
         var (known, unknown) = (0, 0);
         async Task Add()
         {
-            var counter = new SharedCounter(client, "/n");
+            var counter = client.Counter("/n");
             for (var i = 0; i < 100; i++)
                 try
                 {
@@ -64,7 +64,7 @@ public class CollectionsUnderFaults
         }
         await KillMembers(ensemble, Task.WhenAll([Add(), Add(), Add()]));
         await using var reader = await Connect(ensemble);
-        Assert.InRange(await new SharedCounter(reader, "/n").GetAsync(Cancel), known, known + unknown);
+        Assert.InRange(await reader.Counter("/n").GetAsync(Cancel), known, known + unknown);
     }
 
     [Fact]
@@ -74,12 +74,12 @@ public class CollectionsUnderFaults
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await Connect(ensemble);
         for (var i = 0; i < Items; i++)
-            await new DistributedQueue(client, "/q").EnqueueAsync(Bytes(i), Cancel);
+            await client.Queue("/q").EnqueueAsync(Bytes(i), Cancel);
         var unknown = 0;
         async Task<List<int>> Take()
         {
             await using var taker = await Connect(ensemble);
-            var (queue, taken) = (new DistributedQueue(taker, "/q"), new List<int>());
+            var (queue, taken) = (taker.Queue("/q"), new List<int>());
             while (true)
                 try
                 {
@@ -104,9 +104,9 @@ public class CollectionsUnderFaults
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await Connect(ensemble);
-        await new DistributedBarrier(client, "/gate").RaiseAsync(Cancel);
+        await client.Barrier("/gate").RaiseAsync(Cancel);
         await using var waiter = await Connect(ensemble);
-        var waiting = new DistributedBarrier(waiter, "/gate").WaitAsync(Cancel);
+        var waiting = waiter.Barrier("/gate").WaitAsync(Cancel);
         foreach (var member in ensemble.Members)
         {
             member.Kill();
@@ -142,13 +142,13 @@ public class CollectionsUnderFaults
         await using var client = await Connect(ensemble);
         await using var front = await Connect(ensemble);
         await using var behind = await Connect(ensemble);
-        var lost = new DistributedQueue(front, "/q").DequeueAsync(Cancel);
+        var lost = front.Queue("/q").DequeueAsync(Cancel);
         while ((await client.ExistsAsync("/q/line", Cancel))?.NumChildren is not 1)
             await Task.Delay(5, Cancel);
-        var waiting = new DistributedQueue(behind, "/q").DequeueAsync(Cancel);
-        ensemble.ExpireSession(front.Session);
+        var waiting = behind.Queue("/q").DequeueAsync(Cancel);
+        ensemble.ExpireSession(front.Id);
         await Assert.ThrowsAsync<SessionExpiredException>(() => lost.AsTask());
-        await new DistributedQueue(client, "/q").EnqueueAsync(Bytes(7), Cancel);
+        await client.Queue("/q").EnqueueAsync(Bytes(7), Cancel);
         Assert.Equal(Bytes(7), await waiting);
     }
 
@@ -158,19 +158,19 @@ public class CollectionsUnderFaults
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(ensemble);
         await using var other = await Connect(ensemble);
-        var gate = new DistributedBarrier(other, "/gate");
+        var gate = other.Barrier("/gate");
         await gate.RaiseAsync(Cancel);
-        var through = new DistributedBarrier(client, "/gate").WaitAsync(Cancel).AsTask();
+        var through = client.Barrier("/gate").WaitAsync(Cancel).AsTask();
         await Unwatch(client, "/gate", through);
         await gate.LiftAsync(Cancel);
         await through;
 
-        var taking = new DistributedQueue(client, "/q").DequeueAsync(Cancel).AsTask();
+        var taking = client.Queue("/q").DequeueAsync(Cancel).AsTask();
         await Unwatch(client, "/q/items", taking);
-        await new DistributedQueue(other, "/q").EnqueueAsync(Bytes(7), Cancel);
+        await other.Queue("/q").EnqueueAsync(Bytes(7), Cancel);
         Assert.Equal(Bytes(7), await taking);
 
-        var (one, two) = (new DistributedDoubleBarrier(client, "/meet", 2), new DistributedDoubleBarrier(other, "/meet", 2));
+        var (one, two) = (client.DoubleBarrier("/meet", 2), other.DoubleBarrier("/meet", 2));
         var entering = one.EnterAsync(Cancel).AsTask();
         await Unwatch(client, "/meet/ready", entering);
         await Task.WhenAll(entering, two.EnterAsync(Cancel).AsTask());
@@ -217,7 +217,7 @@ public class CollectionsUnderFaults
         };
         var options = new QuorateOptions { ConnectionString = "played", Transport = server };
         await using var client = await QuorateSession.ConnectAsync(options, Cancel);
-        Assert.Equal(Bytes(7), await new DistributedQueue(client, "/q").DequeueAsync(given.Token));
+        Assert.Equal(Bytes(7), await client.Queue("/q").DequeueAsync(given.Token));
     }
 
     [Fact]
@@ -227,10 +227,10 @@ public class CollectionsUnderFaults
         var wire = new BreakableTransport(new MemoryTransport(ensemble));
         await using var one = new QuorateConnection(At(ensemble) with { Transport = wire });
         await using var other = new QuorateConnection(At(ensemble));
-        await using var first = await GroupMembership.JoinAsync(one, "/g", "first", cancellationToken: Cancel);
-        await using var second = await GroupMembership.JoinAsync(other, "/g", "second", cancellationToken: Cancel);
+        await using var first = await one.JoinGroupAsync("/g", "first", cancellationToken: Cancel);
+        await using var second = await other.JoinGroupAsync("/g", "second", cancellationToken: Cancel);
         wire.Cut();   // so that the client does not reconnect before the assertion
-        ensemble.ExpireSession(one.Current!.Session);
+        ensemble.ExpireSession(one.Current!.Id);
         await Until(second, "second");
         wire.Heal();
         await Until(second, "first", "second");
@@ -251,13 +251,13 @@ public class CollectionsUnderFaults
         await using var client = await Connect(ensemble);
         await client.CreateAsync("/t", cancellationToken: Cancel);
         await using var connection = new QuorateConnection(At(ensemble));
-        await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
+        await using var cache = await connection.OpenTreeCacheAsync("/t", cancellationToken: Cancel);
         for (var round = 0; round < 6; round++)
         {
             if (round % 2 == 0)
                 ensemble.Partition(round / 2 + 1);
             else
-                ensemble.ExpireSession((await connection.GetSessionAsync(Cancel)).Session);
+                ensemble.ExpireSession((await connection.GetSessionAsync(Cancel)).Id);
             var value = Bytes(round);
             await RecipeRetries.Retry(() => client.SetDataAsync("/t", value, cancellationToken: Cancel));
             ensemble.Heal();
@@ -275,7 +275,7 @@ public class CollectionsUnderFaults
         await using var client = await Connect(ensemble);
         await client.CreateAsync("/t", cancellationToken: Cancel);
         await using var connection = new QuorateConnection(At(ensemble) with { MaxQueuedEvents = 2 });
-        await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
+        await using var cache = await connection.OpenTreeCacheAsync("/t", cancellationToken: Cancel);
         await Task.WhenAll(
             Enumerable.Range(0, Last + 1).Select(i => client.SetDataAsync("/t", Bytes(i), cancellationToken: Cancel).AsTask()));
         await foreach (var snapshot in cache.ReadSnapshotsAsync(Cancel))
@@ -289,12 +289,12 @@ public class CollectionsUnderFaults
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(ensemble);
         await using var other = await Connect(ensemble);
-        await new DistributedQueue(other, "/q").EnqueueAsync(Bytes(1), Cancel);
-        await new DistributedQueue(other, "/q").DequeueAsync(Cancel);
+        await other.Queue("/q").EnqueueAsync(Bytes(1), Cancel);
+        await other.Queue("/q").DequeueAsync(Cancel);
         ensemble.Members[0].Pause();
         using var timeout = new CancellationTokenSource();
-        var entering = new DistributedDoubleBarrier(client, "/meet", 2, "gone").EnterAsync(timeout.Token);
-        var waiting = new DistributedQueue(client, "/q").DequeueAsync(timeout.Token);
+        var entering = client.DoubleBarrier("/meet", 2, "gone").EnterAsync(timeout.Token);
+        var waiting = client.Queue("/q").DequeueAsync(timeout.Token);
         await timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => entering.AsTask());
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.AsTask());

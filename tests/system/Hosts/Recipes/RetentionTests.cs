@@ -94,11 +94,11 @@ public sealed class RetentionTests : IAsyncDisposable
         builder.Configuration["QuorateClient:SessionTimeout"] = "00:00:40";
         builder.Configuration["QuorateClient:DrainTime"] = "00:00:00";
         builder.AddQuorateClient("quorate");
-        builder.Services.AddSingleton<ClientTransport>(_transport).AddSingleton(_transport.Time).AddSingleton(_leaderships)
+        builder.Services.UseTransport(_transport).AddSingleton(_transport.Time).AddSingleton(_leaderships)
             .AddQuorateServiceEndpointProvider()
             .AddQuorateServiceInstance(static _ => new() { Service = "own", Id = "1", Endpoint = new("http://10.255.0.1") });
         if (use == "configuration")
-            builder.Configuration.AddQuorate("/settings", transport: _transport);
+            builder.Configuration.AddQuorate("/settings", configure: options => options.Transport = _transport);
         if (use == "leader service")
             builder.Services.AddLeaderService<Leader>("/leader");
         if (use == "scheduled job")
@@ -177,7 +177,7 @@ public sealed class RetentionTests : IAsyncDisposable
     private async Task Expire()
     {
         var session = Connection.Current!;
-        _ensemble.ExpireSession(session.Session);
+        _ensemble.ExpireSession(session.Id);
         await AdvanceUntil(() => Connection.Current != session);
         await Registered();
     }

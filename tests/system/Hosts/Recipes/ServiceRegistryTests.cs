@@ -133,7 +133,7 @@ public abstract class ServiceRegistryTests : TwoServers
         await using var restarted = Connection();
         await using var registration = await new ServiceRegistry(restarted).RegisterAsync(Order(1, "one"), Cancel);
         var stat = (await restarted.Current!.ExistsAsync(registration.Path, Cancel))!.Value;
-        Assert.Equal(restarted.Current.Session, stat.EphemeralOwner);
+        Assert.Equal(restarted.Current.Id, stat.EphemeralOwner);
         Assert.Equal(RegistrationState.Registered, registration.State);
     }
 

@@ -39,12 +39,12 @@ public class ServiceRegistryUnderFaults
         {
             var former = await connection.GetSessionAsync(Cancel);
             wire.Cut();   // so that the client does not reconnect before the assertion
-            ensemble.ExpireSession(former.Session);
+            ensemble.ExpireSession(former.Id);
             await Until(view);
             wire.Heal();
             await Until(view, 1);
             var owner = (await (await callers.GetSessionAsync(Cancel)).ExistsAsync(registration.Path, Cancel))!.Value.EphemeralOwner;
-            Assert.NotEqual(former.Session, owner);
+            Assert.NotEqual(former.Id, owner);
         }
     }
 
@@ -61,7 +61,7 @@ public class ServiceRegistryUnderFaults
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
         registration.StateChanged += state => throw new InvalidDataException(state.ToString());
         wire.Cut();   // so that the client does not reconnect before the assertion
-        ensemble.ExpireSession(connection.Current!.Session);
+        ensemble.ExpireSession(connection.Current!.Id);
         await Until(view);
         wire.Heal();
         await Until(view, 1);
@@ -96,7 +96,7 @@ public class ServiceRegistryUnderFaults
         var registry = new ServiceRegistry(connection);
         var first = await registry.RegisterAsync(Order(1), Cancel);
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
-        ensemble.ExpireSession((await callers.GetSessionAsync(Cancel)).Session);
+        ensemble.ExpireSession((await callers.GetSessionAsync(Cancel)).Id);
         await first.DisposeAsync();
         await using var second = await registry.RegisterAsync(Order(2), Cancel);
         await Until(view, 2);
@@ -132,7 +132,7 @@ public class ServiceRegistryUnderFaults
         var registry = new ServiceRegistry(connection);
         await using var lasting = await registry.RegisterAsync(Order(1), Cancel);
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
-        var session = connection.Current!.Session;
+        var session = connection.Current!.Id;
         ensemble.Members[0].Pause();
         ensemble.Partition(2);
         ensemble.Members[0].Resume();
@@ -141,7 +141,7 @@ public class ServiceRegistryUnderFaults
         await using var second = await new ServiceRegistry(callers).RegisterAsync(Order(2), Cancel);
         await Until(view, 1, 2);
         ensemble.Heal();
-        Assert.Equal(session, (await connection.GetSessionAsync(Cancel)).Session);
+        Assert.Equal(session, (await connection.GetSessionAsync(Cancel)).Id);
     }
 
     [Fact]

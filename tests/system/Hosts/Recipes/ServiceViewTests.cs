@@ -69,8 +69,8 @@ public sealed class ServiceViewTests
         var (_, expired) = await (await other.GetSessionAsync(Cancel)).WatchExistsAsync("/services/orders/1", Cancel);
         toInstances.Cut();
         toCaller.Cut();
-        ensemble.ExpireSession(instances.Current!.Session);
-        ensemble.ExpireSession(callers.Current!.Session);
+        ensemble.ExpireSession(instances.Current!.Id);
+        ensemble.ExpireSession(callers.Current!.Id);
         await expired.WaitAsync(Cancel);
         await other.Current!.DeleteAsync("/services/orders", cancellationToken: Cancel);   // as the servers do with an empty container
         toCaller.Heal();

@@ -7,11 +7,11 @@ internal sealed class TimerCountingTransport(ClientTransport inner) : ClientTran
 {
     private readonly Clock _clock = new(inner.Time);
 
-    public override TimeProvider Time => _clock;
+    internal override TimeProvider Time => _clock;
 
     public int Timers => _clock.Armed.Count;
 
-    public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => inner.Connect(server, owner);
+    internal override IClientLink Connect(ServerAddress server, ILinkOwner owner) => inner.Connect(server, owner);
 
     private sealed class Clock(TimeProvider inner) : TimeProvider
     {

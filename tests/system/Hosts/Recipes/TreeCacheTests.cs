@@ -27,7 +27,7 @@ public abstract class TreeCacheTests : TwoServers
         foreach (var path in (string[])["/t", "/t/a", "/t/a/x", "/t/b", "/tt"])
             await client.CreateAsync(path, Encoding.UTF8.GetBytes(path), cancellationToken: Cancel);
         await using var connection = Connection();
-        await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
+        await using var cache = await connection.OpenTreeCacheAsync("/t", cancellationToken: Cancel);
         var first = cache.Snapshot;
         Assert.True(first.IsConsistent);
         Assert.Equal(["/t", "/t/a", "/t/a/x", "/t/b"], first.Paths);
@@ -46,7 +46,7 @@ public abstract class TreeCacheTests : TwoServers
     {
         await using var client = await Connect();
         await using var connection = Connection();
-        await using var cache = await TreeCache.OpenAsync(connection, "/late", cancellationToken: Cancel);
+        await using var cache = await connection.OpenTreeCacheAsync("/late", cancellationToken: Cancel);
         Assert.Equal(0, cache.Snapshot.Count);
         var seen = new List<string>();
         var changes = cache.ReadChangesAsync(Cancel).GetAsyncEnumerator(Cancel);
@@ -73,7 +73,7 @@ public abstract class TreeCacheTests : TwoServers
         await client.CreateAsync("/d/a", cancellationToken: Cancel);
         await client.CreateAsync("/d/a/x", cancellationToken: Cancel);
         await using var connection = Connection();
-        await using var cache = await TreeCache.OpenAsync(connection, "/d", depth: 1, Cancel);
+        await using var cache = await connection.OpenTreeCacheAsync("/d", depth: 1, Cancel);
         Assert.Equal(["/d", "/d/a"], cache.Snapshot.Paths);
         await client.CreateAsync("/d/a/y", cancellationToken: Cancel);
         await client.CreateAsync("/d/b", cancellationToken: Cancel);
@@ -89,8 +89,8 @@ public abstract class TreeCacheTests : TwoServers
             await client.CreateAsync($"/t/{name}", cancellationToken: Cancel);
         var transport = new BreakableTransport(new TcpTransport());
         await using var connection = new QuorateConnection(Options with { Transport = transport });
-        await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
-        var session = connection.Current!.Session;
+        await using var cache = await connection.OpenTreeCacheAsync("/t", cancellationToken: Cancel);
+        var session = connection.Current!.Id;
         transport.Cut();
         await client.DeleteAsync("/t/gone", cancellationToken: Cancel);
         await client.SetDataAsync("/t/changed", "x"u8.ToArray(), cancellationToken: Cancel);
@@ -99,7 +99,7 @@ public abstract class TreeCacheTests : TwoServers
         var found = await Until(cache, snapshot => snapshot["/t/new"] is not null);
         Assert.Equal(["/t", "/t/changed", "/t/new", "/t/same"], found.Paths);
         Assert.Equal("x", Encoding.UTF8.GetString(found["/t/changed"]!));
-        Assert.Equal(session, connection.Current!.Session);
+        Assert.Equal(session, connection.Current!.Id);
     }
 
     /// <summary>
@@ -113,7 +113,7 @@ public abstract class TreeCacheTests : TwoServers
         await client.Transaction().Create("/pair").Create("/pair/a", Bytes(0)).Create("/pair/b", Bytes(0)).CommitAsync(Cancel);
         var transport = new BreakableTransport(new TcpTransport());
         await using var connection = new QuorateConnection(Options with { Transport = transport });
-        await using var cache = await TreeCache.OpenAsync(connection, "/pair", cancellationToken: Cancel);
+        await using var cache = await connection.OpenTreeCacheAsync("/pair", cancellationToken: Cancel);
         var reading = Until(cache, snapshot =>
         {
             if (snapshot.IsConsistent)
@@ -138,7 +138,7 @@ public abstract class TreeCacheTests : TwoServers
         await owner.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);
         await owner.CreateAsync("/mine", acl: AclRule.Creator, cancellationToken: Cancel);
         await using var connection = Connection();
-        await Assert.ThrowsAsync<NoAuthException>(() => TreeCache.OpenAsync(connection, "/mine", cancellationToken: Cancel).AsTask());
+        await Assert.ThrowsAsync<NoAuthException>(() => connection.OpenTreeCacheAsync("/mine", cancellationToken: Cancel).AsTask());
     }
 }
 

@@ -33,7 +33,6 @@ internal static class Snippet
         """;
 
     private const string Variables = """
-        static readonly QuorateSession client = null!;
         static readonly QuorateConnection connection = null!;
         static readonly ServiceRegistry registry = null!;
         static readonly CancellationToken cancellationToken;

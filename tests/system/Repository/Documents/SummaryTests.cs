@@ -10,8 +10,7 @@ namespace Quorate.Tests.Repository.Documents;
 public sealed class SummaryTests
 {
     [Theory]
-    [InlineData(typeof(Zxid)), InlineData(typeof(Kernel.Server)), InlineData(typeof(QuorateSession)), InlineData(
-        typeof(QuorateClientOptions))]
+    [InlineData(typeof(Zxid)), InlineData(typeof(Kernel.Server)), InlineData(typeof(QuorateSession)), InlineData(typeof(ILeaderService))]
     [InlineData(typeof(MemoryEnsemble)), InlineData(typeof(TlsOptions)), InlineData(typeof(QuorateServer)), InlineData(typeof(ChaosWorld))]
     public void Only_one_part_of_a_public_type_has_a_summary(Type ofAssembly)
     {

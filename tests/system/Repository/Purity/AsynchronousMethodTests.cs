@@ -11,7 +11,7 @@ public sealed class AsynchronousMethodTests
     private static IEnumerable<Type> PublicTypes =>
         new[]
         {
-            typeof(Zxid), typeof(Kernel.Server), typeof(QuorateSession), typeof(QuorateClientOptions), typeof(MemoryEnsemble),
+            typeof(Zxid), typeof(Kernel.Server), typeof(QuorateSession), typeof(ILeaderService), typeof(MemoryEnsemble),
             typeof(TlsOptions), typeof(QuorateServer), typeof(ChaosWorld),
         }.SelectMany(static type => type.Assembly.GetExportedTypes());
 

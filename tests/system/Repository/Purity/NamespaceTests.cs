@@ -13,7 +13,7 @@ public sealed class NamespaceTests
     {
         var seen = new HashSet<Type>();
         var next = new Queue<Type>(
-            new[] { typeof(QuorateSession), typeof(QuorateClientOptions) }.SelectMany(static type => type.Assembly.GetExportedTypes()));
+            new[] { typeof(QuorateSession), typeof(ILeaderService) }.SelectMany(static type => type.Assembly.GetExportedTypes()));
         while (next.TryDequeue(out var type))
             if (type.Assembly.GetName().Name!.StartsWith("Quorate.", StringComparison.Ordinal) && seen.Add(type))
                 foreach (var other in type.GetMembers().SelectMany(TypesIn).SelectMany(Parts))

@@ -55,9 +55,9 @@ internal sealed class BarrierWorld
         {
             for (var gate = 1; gate <= _made; gate++)
                 if (_lifted.Add(gate) || gate == _made)
-                    await new DistributedBarrier(client, PathOf(gate)).LiftAsync();
+                    await client.Barrier(PathOf(gate)).LiftAsync();
             var next = ++_made;
-            await new DistributedBarrier(client, PathOf(next)).RaiseAsync();
+            await client.Barrier(PathOf(next)).RaiseAsync();
             _closed = next;
             await Task.Delay(TimeSpan.FromSeconds(3), time);
         }

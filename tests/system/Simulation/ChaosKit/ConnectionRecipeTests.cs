@@ -10,17 +10,17 @@ public class ConnectionRecipeTests
     public void Waits_continue_in_the_next_session_and_keep_their_timeout() => Run("at 4s pause c2 for 20s", async holder =>
     {
         await using var held = await holder.Lock("/lock").AcquireAsync();
-        await new DistributedBarrier(holder, "/barrier").RaiseAsync();
+        await holder.Barrier("/barrier").RaiseAsync();
         await Task.Delay(TimeSpan.FromSeconds(40), holder.Time);
-        await new DistributedBarrier(holder, "/barrier").LiftAsync();
-        await new DistributedQueue(holder, "/queue").EnqueueAsync("item"u8.ToArray());
+        await holder.Barrier("/barrier").LiftAsync();
+        await holder.Queue("/queue").EnqueueAsync("item"u8.ToArray());
     }, static async waiter =>
     {
         await Task.Delay(TimeSpan.FromSeconds(3), waiter.Time);
         var (first, begun) = (await waiter.GetSessionAsync(), waiter.Time.GetTimestamp());
         var patient = waiter.Lock("/lock").AcquireAsync(TimeSpan.MaxValue).AsTask();
-        var barrier = new DistributedBarrier(waiter, "/barrier").WaitAsync().AsTask();
-        var item = new DistributedQueue(waiter, "/queue").DequeueAsync().AsTask();
+        var barrier = waiter.Barrier("/barrier").WaitAsync().AsTask();
+        var item = waiter.Queue("/queue").DequeueAsync().AsTask();
         Assert.Null(await waiter.Lock("/lock").TryAcquireAsync(TimeSpan.FromSeconds(30)));
         Assert.Equal(30, waiter.Time.GetElapsedTime(begun).TotalSeconds, tolerance: 0.1);
         Assert.NotSame(first, waiter.Current);

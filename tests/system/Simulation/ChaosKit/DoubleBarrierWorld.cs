@@ -64,7 +64,7 @@ internal sealed class DoubleBarrierWorld
     /// <summary>The barrier of the client library.</summary>
     public static (Func<Task> Enter, Func<Task> Leave) Shipped(QuorateSession client, string name)
     {
-        var barrier = new DistributedDoubleBarrier(client, Path, Names.Length, name);
+        var barrier = client.DoubleBarrier(Path, Names.Length, name);
         return (() => barrier.EnterAsync().AsTask(), () => barrier.LeaveAsync().AsTask());
     }
 

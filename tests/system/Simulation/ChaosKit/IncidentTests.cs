@@ -14,7 +14,7 @@ public class IncidentTests
     [Fact]
     public void S_54_no_program_passes_a_closed_barrier_after_an_unrelated_event() =>
         Chaos.Check(Seeds,
-            static world => BarrierWorld.World(world, static (client, path) => new DistributedBarrier(client, path).WaitAsync().AsTask()));
+            static world => BarrierWorld.World(world, static (client, path) => client.Barrier(path).WaitAsync().AsTask()));
 
     [Fact]
     public void S_54_a_program_that_passes_a_closed_barrier_after_an_unrelated_event_is_found() =>

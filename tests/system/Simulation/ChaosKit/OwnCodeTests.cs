@@ -108,7 +108,7 @@ public class OwnCodeTests
             world.Computer("a").Run(async computer =>
             {
                 await using var client = await computer.ConnectAsync(ensemble);
-                sessions.Add(client.Session.Value);
+                sessions.Add(client.Id.Value);
                 while (true)
                 {
                     await client.SyncAsync();

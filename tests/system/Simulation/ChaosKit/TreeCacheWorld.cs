@@ -66,7 +66,7 @@ internal static class TreeCacheWorld
     /// <summary>The cache of the client library.</summary>
     public static async Task Shipped(QuorateConnection connection, Func<string, Task> look)
     {
-        await using var cache = await TreeCache.OpenAsync(connection, Path);
+        await using var cache = await connection.OpenTreeCacheAsync(Path);
         while (true)
             await look(cache.IsCurrent ? Text(cache.Snapshot.Paths, path => cache.Snapshot[path]) : "not known");
     }

@@ -38,6 +38,31 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
+    public async Task A_client_logs_in_before_it_checks_its_chroot()
+    {
+        await using var server = await Start();
+        await using var super = await Connect(server, "super:secret");
+        await super.CreateAsync("/app", acl: [new(Permissions.All, "digest", Bob)], cancellationToken: Cancel);
+        var options = new QuorateOptions { ConnectionString = $"127.0.0.1:{server.Port}/app", Credential = "bob:pw" };
+        await using var bob = new QuorateConnection(options);
+        await bob.CreateAsync("/mine", cancellationToken: Cancel);
+
+        await using var mistyped = new QuorateConnection(options with { Credential = "bob:wp" });
+        await Assert.ThrowsAsync<AuthFailedException>(async () => await mistyped.GetSessionAsync(Cancel));
+    }
+
+    [Fact]
+    public async Task A_client_can_ensure_that_a_znode_exists_which_only_the_super_user_could_create()
+    {
+        await using var server = await Start();
+        await using var super = await Connect(server, "super:secret");
+        await using var bob = await Connect(server, "bob:pw");
+        await Assert.ThrowsAsync<NoAuthException>(async () => await bob.EnsureExistsAsync("/app", Cancel));
+        await super.CreateAsync("/app", cancellationToken: Cancel);
+        await bob.EnsureExistsAsync("/app", Cancel);
+    }
+
+    [Fact]
     public async Task Only_listed_digests_get_in_and_the_list_can_change()
     {
         await using var server = await Start(users: "# nobody yet\n");
@@ -120,11 +145,6 @@ public sealed class ClosedEnsembleTests : IDisposable
             given with { Settings = options.Settings, DigestFile = options.DigestFile });
     }
 
-    private static async Task<QuorateSession> Connect(RunningServer server, string? credential)
-    {
-        var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel);
-        if (credential is not null)
-            await client.AddAuthAsync("digest", System.Text.Encoding.UTF8.GetBytes(credential), Cancel);
-        return client;
-    }
+    private static ValueTask<QuorateSession> Connect(RunningServer server, string? credential) =>
+        QuorateSession.ConnectAsync(new QuorateOptions { ConnectionString = $"127.0.0.1:{server.Port}", Credential = credential }, Cancel);
 }

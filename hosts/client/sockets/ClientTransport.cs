@@ -1,7 +1,7 @@
 namespace Quorate;
 
-/// <summary>Represents a connection to one server. Calls never overlap or block, and <see cref="Close"/> is always the last call.</summary>
-public interface IClientLink
+/// <summary>A connection to one server. Calls never overlap or block, and <see cref="Close"/> is always the last call.</summary>
+internal interface IClientLink
 {
     /// <summary>Sends bytes, in order. The span is valid only during the call.</summary>
     void Send(ReadOnlySpan<byte> bytes);
@@ -9,7 +9,7 @@ public interface IClientLink
     /// <summary>Closes the connection after all bytes have been sent. The owner receives no further callbacks.</summary>
     void Close();
 
-    /// <summary>Gets the local address of the open connection, or <see langword="null"/> if the transport has none.</summary>
+    /// <summary>The local address of the open connection, or null if the transport has none.</summary>
     IPAddress? LocalAddress => null;
 }
 
@@ -17,7 +17,7 @@ public interface IClientLink
 /// Receives connection events: <see cref="Opened"/>, then any number of <see cref="Received"/> calls, and finally <see cref="Closed"/>,
 /// which can occur at any time. Calls for the same connection never overlap and must not block.
 /// </summary>
-public interface ILinkOwner
+internal interface ILinkOwner
 {
     /// <summary>Called when the connection is established.</summary>
     void Opened();
@@ -30,21 +30,24 @@ public interface ILinkOwner
 }
 
 /// <summary>
-/// Provides a client's connections, clock and scheduler. Implementations exist for TCP, in-process servers and the simulator.
+/// Represents the network and the clock of a connection in a test. The in-memory cluster and the chaos kit provide instances for
+/// <see cref="QuorateOptions.Transport"/>. You cannot derive from this class.
 /// </summary>
 public abstract class ClientTransport
 {
+    internal ClientTransport() { }
+
     /// <summary>
-    /// Gets the clock and timers. Timestamps must keep advancing while the machine is suspended; otherwise, the client could hold a lock
+    /// The clock and timers. Timestamps must keep advancing while the machine is suspended; otherwise, the client could hold a lock
     /// past its lease deadline.
     /// </summary>
-    public abstract TimeProvider Time { get; }
+    internal abstract TimeProvider Time { get; }
 
     /// <summary>Starts connecting and returns immediately. <paramref name="owner"/> is not called until this method has returned.</summary>
-    public abstract IClientLink Connect(ServerAddress server, ILinkOwner owner);
+    internal abstract IClientLink Connect(ServerAddress server, ILinkOwner owner);
 
     /// <summary>Queues a work item. The item must not run until this method has returned.</summary>
-    protected internal virtual void Run(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
+    internal virtual void Run(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
 
     /// <summary>Reports a lock or leadership that a client has acquired. The chaos kit describes it when a run fails.</summary>
     internal virtual void Acquired(LeaseKind kind, string path, ContenderHandle lease) { }

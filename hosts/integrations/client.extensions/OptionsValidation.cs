@@ -1,9 +1,9 @@
 namespace Quorate;
 
 /// <summary>Validates the options at the start of the application. Each error names the option and what to write instead.</summary>
-internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOptions>
+internal sealed class OptionsValidation : IValidateOptions<QuorateOptions>
 {
-    public ValidateOptionsResult Validate(string? name, QuorateClientOptions options)
+    public ValidateOptionsResult Validate(string? name, QuorateOptions options)
     {
         var faults = new List<string>();
         CheckConnectionString($"ConnectionStrings:{options.ConnectionName}", options.ConnectionString, faults);
@@ -22,7 +22,7 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
             faults.Add(
                 $"{Key(nameof(options.ServicesRoot))} is '{options.ServicesRoot}': " +
                 $"it must be a znode path, such as {ServiceRegistry.DefaultRoot}.");
-        if (options.Credential is { } credential && credential.IndexOf(':', StringComparison.Ordinal) < 1)
+        if (options.Credential is { } credential && !QuorateOptions.IsCredential(credential))
             faults.Add($"{Key(nameof(options.Credential))} is not in the form user:password. (The value is not shown.)");
         var which = string.IsNullOrEmpty(name) ? "" : $"Connection '{name}': ";
         return faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults.Select(fault => which + fault));
@@ -51,5 +51,5 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
             faults.Add($"{Key(name)} is {span}: it must be positive and at most one day, such as {example}.");
     }
 
-    private static string Key(string name) => $"{QuorateClientOptions.Section}:{name}";
+    private static string Key(string name) => $"{OptionsBinding.Section}:{name}";
 }

@@ -1,7 +1,9 @@
-namespace Quorate.Cli.Data;
+using System.Text.RegularExpressions;
+
+namespace Quorate;
 
 /// <summary>ACL entries as text, as zkCli.sh writes them: <c>scheme:id:permissions</c>, with the letters c, d, r, w and a.</summary>
-internal static class AclText
+internal static partial class AclText
 {
     private static readonly (char Letter, Permissions Permission)[] Letters =
     [
@@ -13,9 +15,12 @@ internal static class AclText
     public static string WritePermissions(Permissions permissions) =>
         string.Concat(Letters.Where(each => (permissions & each.Permission) != 0).Select(static each => each.Letter));
 
-    /// <summary>Parses an entry. The id may contain colons.</summary>
-    /// <exception cref="StartRefusedException">The text is malformed.</exception>
-    public static AclRule Parse(string text)
+    /// <summary>Parses entries. A text may have several, separated by commas. An id may contain colons and commas.</summary>
+    /// <exception cref="ArgumentException">An entry is malformed.</exception>
+    public static AclRule[] Parse(IEnumerable<string> texts) =>
+        [.. texts.SelectMany(static text => CommaAfterPermissions().Split(text)).Select(ParseEntry)];
+
+    private static AclRule ParseEntry(string text)
     {
         var first = text.IndexOf(':', StringComparison.Ordinal);
         var last = text.LastIndexOf(':');
@@ -33,6 +38,9 @@ internal static class AclText
         return new(permissions, text[..first], text[(first + 1)..last]);
     }
 
-    private static StartRefusedException Malformed(string text) =>
+    private static ArgumentException Malformed(string text) =>
         new($"'{text}' is not a valid ACL entry. Expected: scheme:id:permissions, for example world:anyone:r or digest:user:hash:cdrwa.");
+
+    [GeneratedRegex(@"(?<=:[cdrwa]+),\s*")]
+    private static partial Regex CommaAfterPermissions();
 }

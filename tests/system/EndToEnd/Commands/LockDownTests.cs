@@ -1,0 +1,220 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Quorate.Tests.Repository.Documents;
+
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>"Lock down a cluster" in SECURITY.md, with the commands and the settings that are printed there.</summary>
+[Slow]
+public sealed partial class LockDownTests : IAsyncLifetime
+{
+    private const string Billing = "billing:PASSWORD", Renewed = "billing:NEWPASSWORD", Intern = "intern:PASSWORD";
+
+    private static readonly MarkdownFile Guide = MarkdownFile.Of("SECURITY.md");
+
+    private readonly QuorateProcess _server = new(ServerSettings.Undisturbed);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static ServiceInstance Instance => new() { Service = "billing", Endpoint = new("http://10.0.0.7:8080") };
+
+    public async ValueTask InitializeAsync()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires the socket in the data directory, and quorate lock");
+        _server.Configure("quorate.closed", "true");
+        ListUsers(Billing, Intern);
+        await _server.Start(Cancel);
+        await RunCommandsOf("Add an application");
+    }
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    [Fact]
+    public async Task Every_recipe_works_and_another_user_can_change_none_of_its_znodes()
+    {
+        var settings = Guide.Blocks("json").Single().Replace("host1:2181,host2:2181", _server.Endpoint, StringComparison.Ordinal);
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(settings)));
+        builder.Configuration.AddQuorate("/settings");
+        builder.AddQuorateClient("quorate", static options => options.SessionTimeout = TimeSpan.FromMinutes(1));
+        var hasRun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        builder.Services.AddSingleton(hasRun).AddScheduledJob<Job>("/jobs/billing", "* * * * * *");
+        using var host = builder.Build();
+        await host.StartAsync(Cancel);
+        await hasRun.Task.WaitAsync(Cancel);
+
+        var billing = host.Services.GetRequiredService<QuorateConnection>();
+        await using var election = billing.Election("/elections/a");
+        var leadership = await election.AcquireLeadershipAsync(Cancel);
+        await leadership.Transaction().Create("/progress").CommitAsync(Cancel);
+        await using var exclusive = await billing.Lock("/locks/a").AcquireAsync(cancellationToken: Cancel);
+        await using var shared = await billing.ReadWriteLock("/locks/b").AcquireReadLockAsync(cancellationToken: Cancel);
+        await using var permit = await billing.Semaphore("/locks/c", permits: 2).AcquireAsync(cancellationToken: Cancel);
+        await billing.Counter("/counters/a").AddAsync(1, Cancel);
+        await billing.Queue("/queues/a").EnqueueAsync("1"u8.ToArray(), Cancel);
+        await billing.Queue("/queues/a").EnqueueAsync("2"u8.ToArray(), Cancel);
+        Assert.Equal("1"u8.ToArray(), await billing.Queue("/queues/a").DequeueAsync(Cancel));
+        await billing.Barrier("/barriers/a").RaiseAsync(Cancel);
+        await billing.DoubleBarrier("/barriers/b", participants: 1).EnterAsync(Cancel);
+        await using var group = await billing.JoinGroupAsync("/groups/a", "me", cancellationToken: Cancel);
+        await using var registration = await billing.Registry.RegisterAsync(Instance, Cancel);
+        await using var view = await billing.Registry.DiscoverAsync("billing", Cancel);
+        Assert.Single(view.Instances);
+
+        await AssertProtected("/billing", "/billing/jobs/billing/record", $"/billing{registration.Path}", $"/billing{exclusive.Path}");
+        Assert.True(leadership.MayAct);
+        await host.StopAsync(Cancel);
+    }
+
+    [Theory]
+    [InlineData("lock", "/locks/a")]
+    [InlineData("elect", "/elections/a")]
+    [InlineData("register", "billing")]
+    public async Task A_command_protects_its_znodes(string command, string name)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        string[] subject = command == "register" ? [name, $"http://{listener.LocalEndpoint}", "--drain", "0"] : [name];
+        using var job = new CommandProcess(
+        [
+            command, .. subject, "--server", $"{_server.Endpoint}/billing", "--auth", $"digest:{Billing}", "--session-timeout", "60",
+            .. Code("Add an application", "--acl ").Split(' '), "--", "sleep", "600",
+        ]);
+        await using var billing = As(Billing);
+        await using var tree = await billing.OpenTreeCacheAsync("/billing", cancellationToken: Cancel);
+        await tree.ReadSnapshotsAsync(Cancel).FirstAsync(static snapshot => snapshot.Count == 4, Cancel);   // two parents and its own
+        await AssertProtected("/billing");
+        job.Signal(Signals.Terminate);
+        await job.Exit(Cancel);
+    }
+
+    [Fact]
+    public async Task Another_user_can_discover_a_shared_service_but_not_change_it()
+    {
+        await RunCommandsOf("Share znodes between applications");
+        await using var billing = As(Billing, Code("Share znodes between applications", "auth:"));
+        await using var registration = await billing.Registry.RegisterAsync(Instance, Cancel);
+        await using var intern = As(Intern);
+        await using var view = await intern.Registry.DiscoverAsync("billing", Cancel);
+        Assert.Equal(Instance.Endpoint, view.Pick()?.Endpoint);
+        await AssertProtected("/services", registration.Path);
+    }
+
+    [Fact]
+    public async Task A_new_password_keeps_the_access_to_persistent_znodes()
+    {
+        await using (var before = As(Billing, "auth::cdrwa"))
+            await before.Counter("/billing/counters/old").AddAsync(1, Cancel);
+
+        await RestartWithUsers(Billing, Renewed);
+        var both = Code("Change a password", "digest:");
+        await using (var old = As(Billing, both))
+        {
+            foreach (var path in await Paths(old, "/billing"))
+                await Run(Code("Change a password", "quorate acl ").Replace("PATH", path, StringComparison.Ordinal));
+            await old.Counter("/billing/counters/new").AddAsync(1, Cancel);
+            await using var held = await old.Lock("/billing/lock").AcquireAsync(cancellationToken: Cancel);
+            await using var rolledOut = As(Renewed, both);
+            Assert.Null(await rolledOut.Lock("/billing/lock").TryAcquireAsync(TimeSpan.Zero, Cancel));
+        }
+
+        await RestartWithUsers(Renewed);
+        await using var after = As(Renewed, "auth::cdrwa");
+        Assert.Equal(2, await after.Counter("/billing/counters/old").AddAsync(1, Cancel));
+        Assert.Equal(2, await after.Counter("/billing/counters/new").AddAsync(1, Cancel));
+        await using var stale = As(Billing);
+        await Assert.ThrowsAsync<AuthFailedException>(async () => await stale.GetSessionAsync(Cancel));
+    }
+
+    /// <summary>Lets the other user try every change on every znode of a subtree, which must contain the expected paths.</summary>
+    private async Task AssertProtected(string root, params string[] expected)
+    {
+        await using var billing = As(Billing);
+        var paths = await Paths(billing, root);
+        Assert.Empty(expected.Except(paths));
+        await using var connection = As(Intern);
+        var intern = await connection.GetSessionAsync(Cancel);
+        foreach (var path in paths)
+        {
+            await Assert.ThrowsAsync<NoAuthException>(async () => await intern.SetDataAsync(path, default, cancellationToken: Cancel));
+            await Assert.ThrowsAsync<NoAuthException>(async () => await intern.SetAclAsync(path, AclRule.Open, cancellationToken: Cancel));
+            await Assert.ThrowsAsync<NoAuthException>(async () => await intern.CreateAsync($"{path}/mine", cancellationToken: Cancel));
+            await Assert.ThrowsAsync<NoAuthException>(async () => await intern.DeleteAsync(path, cancellationToken: Cancel));
+        }
+    }
+
+    private static async Task<string[]> Paths(QuorateConnection connection, string root)
+    {
+        await using var tree = await connection.OpenTreeCacheAsync(root, cancellationToken: Cancel);
+        return [.. tree.Snapshot.Paths];
+    }
+
+    private QuorateConnection As(string credential, string acl = "world:anyone:cdrwa") => new(new QuorateOptions
+    {
+        ConnectionString = _server.Endpoint,
+        Credential = credential,
+        DefaultAcl = AclText.Parse([acl]),
+        SessionTimeout = TimeSpan.FromMinutes(1),
+    });
+
+    private void ListUsers(params string[] credentials)
+    {
+        var file = Path.Combine(_server.Folder, "users");
+        File.WriteAllLines(file, credentials.Select(static credential => $"{credential.Split(':')[0]}:{Hash(credential)}"));
+        _server.Configure("quorate.digestFile", file);
+    }
+
+    /// <summary>A running server would read the file too, but only after some seconds.</summary>
+    private async Task RestartWithUsers(params string[] credentials)
+    {
+        await _server.Kill();
+        ListUsers(credentials);
+        await _server.Start(Cancel);
+    }
+
+    private async Task RunCommandsOf(string heading)
+    {
+        foreach (var command in CodeOf(heading).Where(static code => code.StartsWith("quorate create ", StringComparison.Ordinal)))
+            await Run(command);
+    }
+
+    private async Task Run(string command)
+    {
+        var arguments = command.Split(' ').Skip(1).Select(word => word == "/var/lib/quorate" ? _server.Data : word);
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, [.. arguments]);
+        Assert.True(code == 0, $"{command}: {errors}");
+    }
+
+    private static string Code(string heading, string start) =>
+        CodeOf(heading).First(code => code.StartsWith(start, StringComparison.Ordinal));
+
+    /// <summary>Returns the inline code of a section, with the hashes filled in.</summary>
+    private static IEnumerable<string> CodeOf(string heading)
+    {
+        var section = Guide.Text.Split("\n### ").Single(text => text.StartsWith(heading, StringComparison.Ordinal));
+        return InlineCode().Matches(section).Select(static code => code.Groups[1].Value
+            .Replace(":NEWHASH", $":{Hash(Renewed)}", StringComparison.Ordinal)
+            .Replace(":HASH", $":{Hash(Billing)}", StringComparison.Ordinal));
+    }
+
+    private static string Hash(string credential) =>
+        Convert.ToBase64String(CryptographicOperations.HashData(HashAlgorithmName.SHA1, Encoding.UTF8.GetBytes(credential)));
+
+    [GeneratedRegex("`([^`\n]+)`")]
+    private static partial Regex InlineCode();
+
+    private sealed class Job(TaskCompletionSource hasRun) : IScheduledJob
+    {
+        public ValueTask RunAsync(ScheduledRun run)
+        {
+            hasRun.TrySetResult();
+            return default;
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using System.Globalization;
+using Microsoft.Extensions.Configuration;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Extensions;
+
+/// <summary>The options of a connection from configuration.</summary>
+public sealed class OptionsBindingTests
+{
+    /// <summary>The options that are not a single value, or that only code can set.</summary>
+    private static readonly string[] Others = ["DefaultAcl", "Tls", "Services", "CallbackFailed", "Transport", "Seed"];
+
+    public static TheoryData<string> SingleValues =>
+        [.. typeof(QuorateOptions).GetProperties().Select(static it => it.Name).Except(Others)];
+
+    [Theory, MemberData(nameof(SingleValues))]
+    public void Every_option_is_bound(string name)
+    {
+        var property = typeof(QuorateOptions).GetProperty(name)!;
+        object[] examples = ["text", true, 4711, TimeSpan.FromSeconds(47), ServiceLayout.Dubbo, new Uri("http://10.0.0.7:8080/")];
+        var value = examples.Single(property.PropertyType.IsInstanceOfType);
+        Assert.Equal(value, property.GetValue(Bind($"{name}={Convert.ToString(value, CultureInfo.InvariantCulture)}")));
+    }
+
+    [Theory]
+    [InlineData("DefaultAcl=auth::cdrwa,world:anyone:r")]
+    [InlineData("DefaultAcl:0=auth::cdrwa", "DefaultAcl:1=world:anyone:r")]
+    [InlineData("DefaultAcl=world:anyone:cdrwa", "main:DefaultAcl=auth::cdrwa, world:anyone:r")]
+    public void An_ACL_replaces_the_one_before_it(params string[] settings) =>
+        Assert.Equal([.. AclRule.Creator, .. AclRule.ReadOnly], Bind(settings).DefaultAcl);
+
+    [Fact]
+    public void The_id_in_an_ACL_may_contain_commas() =>
+        Assert.Equal([new(Permissions.Read, "x509", "CN=billing,O=shop")], Bind("DefaultAcl=x509:CN=billing,O=shop:r").DefaultAcl);
+
+    [Fact]
+    public void TLS_is_bound_to_PEM_files()
+    {
+        using var folder = new TempFolder();
+        using var authority = new Certificates();
+        var ca = folder.Write("ca.pem", authority.Authority.ExportCertificatePem());
+        var own = folder.Write("own.pem", Certificates.Pem(authority.Issue("CN=billing")));
+        var tls = Bind($"Tls:CaFile={ca}", $"main:Tls:CertificateFile={own}").Tls!;
+        Assert.Equal(authority.Authority.Thumbprint, Assert.Single(tls.CertificateChainPolicy!.CustomTrustStore).Thumbprint);
+        Assert.Equal("CN=billing", tls.ClientCertificateContext!.TargetCertificate.Subject);
+    }
+
+    [Theory]
+    [InlineData("DefaultAcl=", "QuorateClient:DefaultAcl is invalid")]
+    [InlineData("DefaultAcl=Creator", "QuorateClient:DefaultAcl is invalid")]
+    [InlineData("DefaultAcl:0:Scheme=auth", "QuorateClient:DefaultAcl is invalid")]
+    [InlineData("UseTls=yes", "QuorateClient:UseTls is invalid")]
+    [InlineData("Tls=true", "QuorateClient:Tls is not a setting")]
+    [InlineData("main:Tls:Ca=ca.pem", "QuorateClient:main:Tls:Ca is not a setting")]
+    [InlineData("Tls:KeyFile=own.key", "needs a QuorateClient:Tls:CertificateFile")]
+    [InlineData("Tls:CaFile=missing.pem", "'missing.pem' cannot be used for TLS")]
+    public void A_protection_that_is_not_understood_is_an_error(string setting, string says) =>
+        Assert.Contains(says, Assert.Throws<InvalidOperationException>(() => Bind(setting)).Message, StringComparison.Ordinal);
+
+    private static QuorateOptions Bind(params string[] settings)
+    {
+        var options = new QuorateOptions();
+        var arguments = Array.ConvertAll(settings, static setting => $"QuorateClient:{setting}");
+        OptionsBinding.Bind(options, new ConfigurationBuilder().AddCommandLine(arguments).Build(), "main");
+        return options;
+    }
+}
