@@ -39,6 +39,7 @@ internal sealed class SecretTls
 
     /// <summary>Runs the TLS handshake on a connection that has entered the admission gate.</summary>
     /// <exception cref="AuthenticationException">The handshake failed; the message says why.</exception>
+    /// <exception cref="Exception">The connection has ended, as <see cref="Transport.IsEnd"/> tells.</exception>
     public async Task<PeerTlsTransport> Start(PendingSocket pending, Transport plain, bool isInitiator)
     {
         var below = new HandshakeStream(pending, plain);
@@ -60,6 +61,8 @@ internal sealed class SecretTls
         catch (Exception e) when (e is AuthenticationException or CryptographicException || Transport.IsEnd(e))
         {
             await stream.DisposeAsync();
+            if (refusal is null && Transport.IsEnd(e))
+                throw;   // a member that stops or is slow says nothing about TLS, and needs no advice on it
             throw new AuthenticationException($"the TLS handshake failed ({refusal ?? TlsHandshake.ReasonOf(e)})", e);
         }
 
