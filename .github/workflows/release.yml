@@ -50,6 +50,10 @@ jobs:
         with:
           subject-path: "*.deb, quorate-*-linux-*.tar.gz"
           sbom-path: quorate.cdx.json
+      - uses: actions/attest-sbom@v3
+        with:
+          subject-path: "quorate-*-docker.tar, quorate-*-oci.tar"
+          sbom-path: quorate-image.cdx.json
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes "" -- *
         env:
           GH_TOKEN: ${{ github.token }}
