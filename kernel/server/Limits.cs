@@ -180,6 +180,11 @@ public sealed record Limits
     internal int InflightBytes { get; init; } = 8 << 20;
 
     /// <summary>
+    /// The smallest size of the replication window in bytes (docs/design/consensus.md#the-replication-window). Only the simulator sets it.
+    /// </summary>
+    internal int ReplicationWindowFloor { get; init; } = 32 << 10;
+
+    /// <summary>
     /// Gets or initializes the number of recent entries kept in memory. The leader may exceed it by a few hundred small entries of its own.
     /// </summary>
     public int LogRingEntries { get; init; } = 1 << 16;
@@ -308,7 +313,7 @@ public sealed record Limits
         Demand(LogRingEntries is >= 16 and <= 1 << 24, "LogRingEntries must be 16 to 16777216");
         Demand(RequestBytesPerConnection >= FrameBytes, "RequestBytesPerConnection must hold one frame of FrameBytes");
         Demand(ClientBytes >= FrameBytes, "ClientBytes must hold one frame of FrameBytes");
-        Demand(WriteWindowFloor >= 1, "WriteWindowFloor must be at least 1");
+        Demand(WriteWindowFloor >= 1 && ReplicationWindowFloor >= 1, "WriteWindowFloor and ReplicationWindowFloor must be at least 1");
         Demand(UnflushedBytes >= 0, "UnflushedBytes must not be negative");
         Demand(RequestsPerConnection >= 1, "RequestsPerConnection must be at least 1");
         Demand(AnswerBytesPerBatch >= 1 && ReadWindowMax >= InitialReadWindow,

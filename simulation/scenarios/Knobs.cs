@@ -79,6 +79,7 @@ internal static class Knobs
         Knob<Limits>.Of("inflightFrames", l => l.InflightFrames, (l, v) => l with { InflightFrames = v }),
         Knob<Limits>.Of("inflightBytes", l => l.InflightBytes, (l, v) => l with { InflightBytes = v }),
         Knob<Limits>.Of("uncommitted", l => l.UncommittedBytes, (l, v) => l with { UncommittedBytes = v }),
+        Knob<Limits>.Of("replicationFloor", l => l.ReplicationWindowFloor, (l, v) => l with { ReplicationWindowFloor = v }),
         Knob<Limits>.Of("writeFloor", l => l.WriteWindowFloor, (l, v) => l with { WriteWindowFloor = v }),
         Knob<Limits>.Of("unflushed", l => l.UnflushedBytes, (l, v) => l with { UnflushedBytes = v }),
         Knob<Limits>.Of("requests", l => l.RequestsPerConnection, (l, v) => l with { RequestsPerConnection = v }),

@@ -90,6 +90,7 @@ internal static class SwarmWorlds
                 WorkPerBatch = Pick(ref chance, 20, limits.WorkPerBatch),
                 UncommittedBytes = Pick(ref chance, 1000, limits.UncommittedBytes),
                 InflightBytes = Pick(ref chance, 1000, limits.InflightBytes),
+                ReplicationWindowFloor = Pick(ref chance, 1000, limits.ReplicationWindowFloor),
             },
         };
     }

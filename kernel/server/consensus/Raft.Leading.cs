@@ -172,6 +172,7 @@ internal sealed partial class Raft
     {
         var progress = peer.Progress;
         Invariant.Holds(progress.Match < progress.Next && progress.Next <= Log.Last.Next);
+        progress.Inflights.Window.Decay(now.Instant);
         while (MaySend(progress))
         {
             if (_framedBytes >= _limits.InflightBytes)
@@ -189,7 +190,7 @@ internal sealed partial class Raft
                 progress.JournalDone();
                 continue;
             }
-            var (last, bytes, frame) = GetOrWriteFrame(progress.Next, effects);
+            var (last, bytes, frame) = GetOrWriteFrame(progress.Next, progress.Inflights.Window.FrameBytes, effects);
             effects.Send(peer.Id, frame);
             _links.Load.RecordEntries(peer.Id, bytes);
             progress.AppendRound = _rounds.Current;
@@ -199,7 +200,7 @@ internal sealed partial class Raft
                 progress.IsPaused = true;
                 return;
             }
-            progress.Inflights.Add(last, bytes);
+            progress.Inflights.Add(last, bytes, now.Instant);
             progress.Next = last.Next;
         }
     }
@@ -213,14 +214,14 @@ internal sealed partial class Raft
         _ => false,
     };
 
-    /// <summary>Returns a frame with the entries from an index on. Followers at the same index share it.</summary>
-    private (LogIndex Last, int EntryBytes, Slice Bytes) GetOrWriteFrame(LogIndex next, Effects effects)
+    /// <summary>Returns a frame with the entries from an index on. Followers at the same index share it, if it fits.</summary>
+    private (LogIndex Last, int EntryBytes, Slice Bytes) GetOrWriteFrame(LogIndex next, int bytesMax, Effects effects)
     {
         var previous = Log.PositionAt(next.Previous);
         foreach (var made in _frames)
-            if (made.Previous == previous)
+            if (made.Previous == previous && (made.Bytes.Length <= bytesMax || made.Last == next))
                 return (made.Last, made.EntryBytes, made.Bytes);
-        var writer = new AppendWriter(effects, PeerKind.Append, Identity, Term, previous, _limits.PeerFrameBytes);
+        var writer = new AppendWriter(effects, PeerKind.Append, Identity, Term, previous, bytesMax);
         var last = next < Log.Last && TryConsume(Failpoint.SplitAppend) ? new((next.Value + Log.Last.Value) / 2) : Log.Last;
         for (var index = next; index <= last && writer.TryAdd(Log[index]); index = index.Next) ;
         var frame = writer.Seal(Committed, _rounds.Current);
@@ -272,7 +273,7 @@ internal sealed partial class Raft
             HandleContradiction(peer, response.Hint, effects);
             return;
         }
-        UpdateProgress(peer.Progress, response);
+        UpdateProgress(peer.Progress, response, now);
         if (!hasCounted && peer.Counts)
             Commit();   // it may have acknowledged the last entry while it did not count
         peer.Acknowledged.Add(response.Acknowledged, Committed);
@@ -281,9 +282,10 @@ internal sealed partial class Raft
             ResendIfLost(peer.Progress, response);
     }
 
-    private void UpdateProgress(Progress progress, in AppendResponse response)
+    private void UpdateProgress(Progress progress, in AppendResponse response, ClockReading now)
     {
         progress.Received = response.Received;
+        progress.Inflights.RecordReceived(response.Received > response.Matched ? response.Received : response.Matched, now.Instant);
         if (progress.AdvanceMatch(response.Matched))
         {
             if (progress.State is ProgressState.Journal or ProgressState.Snapshot)

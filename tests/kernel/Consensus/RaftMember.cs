@@ -162,7 +162,7 @@ internal sealed class RaftMember : IReplica, ITrace
                 return;
             }
             var frame = new CatchUpFrame(_world.Limits);
-            frame.Begin(Saved.Before(from));
+            frame.Begin(Saved.Before(from), Raft.CatchUpFrameBytes(to));
             foreach (var saved in Saved.Journal.Where(saved => saved.Position.Index >= from).Take(bound))
                 if (!frame.TryAdd(new()
                 {
@@ -173,7 +173,7 @@ internal sealed class RaftMember : IReplica, ITrace
                     Body = saved.Body,
                 }))
                     break;
-            Raft.CaughtUp(to, frame, _effects);
+            Raft.CaughtUp(to, frame, Now, _effects);
         });
     }
 

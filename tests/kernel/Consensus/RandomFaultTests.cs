@@ -51,6 +51,7 @@ public class RandomFaultTests
                 InflightFrames = 1 + (int)_random.Below(4),
                 InflightBytes = 256 << (int)_random.Below(4),
                 PeerFrameBytes = 512 << (int)_random.Below(3),
+                ReplicationWindowFloor = 64 << (int)_random.Below(6),
             };
             _world = new(voters, observers, limits: limits, seed: seed);
         }

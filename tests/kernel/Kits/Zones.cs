@@ -41,6 +41,9 @@ internal sealed class Zones
     /// <summary>The throughput of each direction of a link.</summary>
     public double BytesPerSecond { get; set; } = 10_000_000;
 
+    /// <summary>The throughput of the links of member 3, if it differs.</summary>
+    public double? FarBytesPerSecond { get; set; }
+
     /// <summary>Receives what clients receive.</summary>
     public Action<string>? Replied { get; set; }
 
@@ -87,7 +90,9 @@ internal sealed class Zones
     private void Send(FrameInFlight flight)
     {
         var line = (flight.From, flight.To);
-        _lineFreeAt[line] = Instant.Later(_lineFreeAt.GetValueOrDefault(line), World.Now) + flight.Frame.Length / BytesPerSecond * Second;
+        var isFar = flight.From.Value == 3 || flight.To.Value == 3;
+        var rate = isFar ? FarBytesPerSecond ?? BytesPerSecond : BytesPerSecond;
+        _lineFreeAt[line] = Instant.Later(_lineFreeAt.GetValueOrDefault(line), World.Now) + flight.Frame.Length / rate * Second;
         if (Fate(flight, PeerCodec.KindOf(flight.Frame)) is { } delay)
             _inTransit.Enqueue(flight, ((_lineFreeAt[line] + RoundTrip(flight.From.Value, flight.To.Value) / 2 + delay).Ticks, _frames++));
     }

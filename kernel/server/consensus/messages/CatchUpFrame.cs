@@ -10,9 +10,9 @@ namespace Quorate.Kernel.Consensus;
 /// <remarks>A frame must fit into the receiver's memory, which is assumed to equal this member's. It takes half at most.</remarks>
 internal sealed class CatchUpFrame(Limits limits)
 {
-    private readonly int _bytesMax = Math.Min(limits.PeerFrameBytes - PeerCodec.HeaderBytes - AppendHeader.Bytes, limits.LogRingBytes / 2);
     private readonly Arena _entries = new(initial: 0);
     private LogPosition _previous;
+    private int _entryBytesMax;
 
     /// <summary>The index of the first entry in the frame, if there is one.</summary>
     public LogIndex First => _previous.Index.Next;
@@ -29,11 +29,12 @@ internal sealed class CatchUpFrame(Limits limits)
     /// </summary>
     public static int EntriesMax(Limits limits) => (limits.LogRingEntries + EntryLog.NoOpEntries) / 2;
 
-    public void Clear() => Begin(default);
+    public void Clear() => Begin(default, limits.PeerFrameBytes);
 
-    /// <summary>Begins a new frame after a position.</summary>
-    public void Begin(in LogPosition previous)
+    /// <summary>Begins a new frame of at most <paramref name="bytesMax"/> bytes after a position.</summary>
+    public void Begin(in LogPosition previous, int bytesMax)
     {
+        _entryBytesMax = Math.Min(bytesMax - PeerCodec.HeaderBytes - AppendHeader.Bytes, limits.LogRingBytes / 2);
         _entries.Clear();
         (_previous, Last) = (previous, previous.Index);
     }
@@ -43,7 +44,7 @@ internal sealed class CatchUpFrame(Limits limits)
     {
         Invariant.Holds(entry.Index == Last.Next);
         var length = AppendWriter.EntryHeaderBytes + entry.Body.Length;
-        if (Count > 0 && (EntryBytes + length > _bytesMax || Count >= EntriesMax(limits)))
+        if (Count > 0 && (EntryBytes + length > _entryBytesMax || Count >= EntriesMax(limits)))
             return false;
         AppendWriter.Write(_entries[_entries.Reserve(length)], entry);
         Last = entry.Index;

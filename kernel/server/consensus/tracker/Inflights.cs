@@ -1,42 +1,79 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The appends that a follower has not acknowledged yet, oldest first. Their number and their bytes are bounded.</summary>
-internal sealed class Inflights(Limits limits)
+/// <summary>
+/// The appends that a follower has not acknowledged yet, oldest first. Their number and their bytes are bounded. Those that it has not even
+/// received must also fit into the <see cref="Window"/>.
+/// </summary>
+internal sealed class Inflights(Settings settings, Limits limits)
 {
+    /// <summary>An append that was sent.</summary>
+    /// <param name="Last">Its last entry.</param>
+    /// <param name="Bytes">The size of its entries.</param>
+    /// <param name="SentAt">When it was sent.</param>
+    /// <param name="Load">The bytes in transit at that time, with its own.</param>
+    private readonly record struct Append(LogIndex Last, int Bytes, Instant SentAt, long Load);
+
     private readonly long _bytesMax = Math.Min(limits.InflightBytes, limits.LogRingBytes / 2);
-    private readonly (LogIndex Last, int Bytes)[] _frames = new (LogIndex, int)[limits.InflightFrames];
+    private readonly Append[] _appends = new Append[limits.InflightFrames];
     private int _first;
-    private long _bytes;
+    private int _receivedCount;   // the oldest appends, which only wait for the follower's disk
+    private long _bytes, _bytesInTransit;
+
+    public ReplicationWindow Window { get; } = new(settings, limits);
 
     /// <summary>The number of unacknowledged appends.</summary>
     public int Count { get; private set; }
 
+    /// <summary>Whether the leader has to wait before it sends more. The last frame may exceed the bounds in bytes.</summary>
+    public bool IsFull => IsAtLimit || _bytesInTransit >= Window.Bytes;
+
     /// <summary>
-    /// Whether the leader has to wait before it sends more. A frame larger than the bound in bytes is sent alone. The bound is at most half
-    /// of the follower's memory for entries that it must not drop yet, if the follower has as much as this member.
+    /// Whether a fixed bound is reached. The bound in bytes is at most half of the follower's memory for entries that it must not drop yet,
+    /// if the follower has as much as this member.
     /// </summary>
-    public bool IsFull => Count == _frames.Length || _bytes >= _bytesMax;
+    private bool IsAtLimit => Count == _appends.Length || _bytes >= _bytesMax;
 
     /// <summary>Adds an append that was sent, whose last entry is <paramref name="last"/>.</summary>
-    public void Add(LogIndex last, int bytes)
+    public void Add(LogIndex last, int bytes, Instant now)
     {
-        Invariant.Holds(!IsFull);
-        Invariant.Holds(Count == 0 || _frames[(_first + Count - 1) % _frames.Length].Last < last);
-        _frames[(_first + Count++) % _frames.Length] = (last, bytes);
+        Invariant.Holds(!IsAtLimit);   // the window may have shrunk while the entries were read from the journal
+        Invariant.Holds(Count == 0 || At(Count - 1).Last < last);
         _bytes += bytes;
+        _bytesInTransit += bytes;
+        At(Count++) = new(last, bytes, now, _bytesInTransit);
     }
 
-    /// <summary>Removes the appends up to <paramref name="matched"/>, which have been acknowledged.</summary>
+    /// <summary>Records that the follower has received the entries up to an index, and adjusts the window.</summary>
+    public void RecordReceived(LogIndex received, Instant now)
+    {
+        var countBefore = _receivedCount;
+        while (_receivedCount < Count && At(_receivedCount).Last <= received)
+            _bytesInTransit -= At(_receivedCount++).Bytes;
+        if (_receivedCount == countBefore)
+            return;
+        // The older appends have also waited for this response, so their delays say less about the link.
+        var newest = At(_receivedCount - 1);
+        Window.Measure(newest.Load, delay: now - newest.SentAt, now);
+    }
+
+    /// <summary>Removes the received appends up to <paramref name="matched"/>, which have been acknowledged.</summary>
     public void FreeThrough(LogIndex matched)
     {
-        while (Count > 0 && _frames[_first].Last <= matched)
+        while (_receivedCount > 0 && At(0).Last <= matched)
         {
-            _bytes -= _frames[_first].Bytes;
-            _first = (_first + 1) % _frames.Length;
+            _bytes -= At(0).Bytes;
+            _first = (_first + 1) % _appends.Length;
+            _receivedCount--;
             Count--;
         }
-        Invariant.Holds(Count > 0 || _bytes == 0);
+        Invariant.Holds(Count > 0 || (_bytes == 0 && _bytesInTransit == 0));
     }
 
-    public void Clear() => (_first, Count, _bytes) = (0, 0, 0);
+    public void Clear()
+    {
+        _first = Count = _receivedCount = 0;
+        _bytes = _bytesInTransit = 0;
+    }
+
+    private ref Append At(int position) => ref _appends[(_first + position) % _appends.Length];
 }

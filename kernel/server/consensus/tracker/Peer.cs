@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>What this member knows about another member, or about a non-member that follows it.</summary>
-internal sealed class Peer(Member member, Limits limits)
+internal sealed class Peer(Member member, Settings settings, Limits limits)
 {
     /// <summary>The other server, as in the present membership.</summary>
     public Member Member { get; set; } = member;
@@ -24,7 +24,7 @@ internal sealed class Peer(Member member, Limits limits)
     public LogIndex ContradictsAt { get; set; }
 
     /// <summary>The state of replication. It is valid only while this member leads.</summary>
-    public Progress Progress { get; } = new(limits);
+    public Progress Progress { get; } = new(settings, limits);
 
     public SyncState Sync { get; } = new();
 

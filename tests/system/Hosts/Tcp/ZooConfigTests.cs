@@ -252,7 +252,7 @@ public class ZooConfigTests
             nameof(Limits.CachedListBytes), nameof(Limits.PacedWatchers), nameof(Limits.PacedBytesPerSecond),
             nameof(Limits.FramesPerBatch), nameof(Limits.SnapshotOverflowBytes),
             nameof(Limits.FirstSequenceNumber), nameof(Limits.WriteWindowFloor), nameof(Limits.ConnectionBytes),
-            nameof(Limits.QueuedRequestBytes), nameof(Limits.HoldsOneState),
+            nameof(Limits.QueuedRequestBytes), nameof(Limits.HoldsOneState), nameof(Limits.ReplicationWindowFloor),
             nameof(Limits.EntriesPerBatch), nameof(Limits.WorkPerBatch), nameof(Limits.AnswerBytesPerBatch), nameof(Limits.ReadWindowMax),
         ];
         var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)

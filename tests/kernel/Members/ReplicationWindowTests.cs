@@ -1,0 +1,99 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Kits;
+using static Quorate.Tests.Kits.Zones;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Bursts of writes that must reach the far member 3 (kernel/docs/design/consensus.md#the-replication-window).</summary>
+public class ReplicationWindowTests
+{
+    private const double Wide = 100_000_000;
+
+    /// <summary>The link was wide during an earlier burst. With the small ring, most entries come from the journal.</summary>
+    [Theory]
+    [InlineData(2_500_000, 1_000_000, 16), InlineData(2_500_000, 50_000, 5), InlineData(500_000, 20_000, 16)]
+    public void A_burst_on_a_narrow_link_delays_no_pong_for_long(double bytesPerSecond, int entryBytes, int ringMiB)
+    {
+        const int LinkSeconds = 4;
+        var zones = Start(new() { LogRingBytes = ringMiB << 20 });
+        Replicate(zones, megabytes: 12, entryBytes: 1_000_000);
+        zones.FarBytesPerSecond = bytesPerSecond;
+        zones.Run(5 * Second);
+        zones.World.Connect("idle", 3);
+        var (pings, longest) = (new Queue<Instant>(), TimeSpan.Zero);
+        zones.Replied = line =>
+        {
+            if (line.StartsWith("idle", StringComparison.Ordinal))
+                longest = new(Math.Max(longest.Ticks, (zones.World.Now - pings.Dequeue()).Ticks));
+        };
+        var start = zones.World.Now;
+        Write(zones, megabytes: (int)(LinkSeconds * bytesPerSecond / 1_000_000), entryBytes);
+        while (!HasCaughtUp(zones))
+        {
+            Assert.True(zones.World.Now - start < 1.5 * LinkSeconds * Second);
+            pings.Enqueue(zones.World.Now);
+            zones.World.Client("idle").Ping();
+            zones.World.Client("writer").Ping();
+            zones.Run(Second / 10);
+        }
+        zones.Until(() => pings.Count == 0);
+        Assert.InRange(longest.TotalSeconds, 0.15, 1.5);
+    }
+
+    /// <summary>The fixed limit of 8 MiB per round trip alone needs about 0.5 s. The first burst must also open the window.</summary>
+    [Theory]
+    [InlineData(1_000_000), InlineData(100_000)]
+    public void A_far_link_with_high_bandwidth_stays_fast(int entryBytes)
+    {
+        var zones = Start(new() { LogRingBytes = 64 << 20 });
+        Assert.InRange(Replicate(zones, megabytes: 24, entryBytes).TotalSeconds, 0.4, 1.3);
+        Assert.InRange(Replicate(zones, megabytes: 24, entryBytes).TotalSeconds, 0.4, 0.7);
+    }
+
+    [Fact]
+    public void The_window_opens_again_if_the_route_becomes_much_longer_under_load()
+    {
+        var limits = new Limits();
+        var (window, now) = (new ReplicationWindow(new(), limits), Instant.Origin);
+        foreach (var roundTrip in (TimeSpan[])[Second / 1000, Second / 2])
+        {
+            for (var i = 0; i < 30; i++)
+            {
+                now += roundTrip;
+                window.Measure(load: window.Bytes, roundTrip, now);
+            }
+            Assert.Equal(limits.InflightBytes, window.Bytes);
+        }
+    }
+
+    private static Zones Start(Limits limits)
+    {
+        var zones = new Zones([0, 0, 0], limits: limits) { BytesPerSecond = Wide };
+        zones.World[3].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [1]);
+        zones.World.Run(Second);
+        zones.World.Connect("writer", 1);
+        zones.World.Client("writer").Create("/a", "");
+        zones.Run(Second);
+        Assert.Equal(1, zones.Leader);
+        return zones;
+    }
+
+    private static void Write(Zones zones, int megabytes, int entryBytes)
+    {
+        var data = new string('x', entryBytes);
+        for (var i = 0; i < megabytes * 1_000_000 / entryBytes; i++)
+            zones.World.Client("writer").Set("/a", data);
+        zones.World.Client("writer").Create($"/{zones.World.Now.Ticks}", "");
+    }
+
+    /// <summary>Returns the time until the far member has applied a burst.</summary>
+    private static TimeSpan Replicate(Zones zones, int megabytes, int entryBytes)
+    {
+        var before = zones.World[3].Server.ZnodeCount;
+        Write(zones, megabytes, entryBytes);
+        return zones.Until(() => zones.World[3].Server.ZnodeCount > before);
+    }
+
+    private static bool HasCaughtUp(Zones zones) => zones.World[3].Server.Raft.Applied == zones.World[1].Server.Raft.Log.Last;
+}
