@@ -14,7 +14,9 @@ SMALL = {'keys': KEYS}
 LIST_500 = {'first': KEYS, 'keys': 500}
 LIST_5000 = {'first': 2 * KEYS, 'keys': 5000}
 LARGE = {'first': 3 * KEYS, 'keys': 1, 'bytes': 100_000}
-PROVIDERS = {'first': 4 * KEYS, 'keys': 100}
+PROVIDERS = 100
+# For each row, the first key of its providers, and the number of their consumers.
+STORMS = {'storm': (4 * KEYS, 20), 'herd': (5 * KEYS, 1000)}
 
 
 class Rate(NamedTuple):
@@ -150,11 +152,14 @@ def one_server(comparison):
                 [comparison.add(f'last of {watchers:,} notifications', 'ms')], comparison.products, min(3, options.rounds),
                 lambda product: load('notify', servers[product], connections=watchers))
 
-        if comparison.wants('storm'):
-            row = comparison.add('bytes for each of 20 consumers while 100 providers start in 5 s', 'lists')
+        for name, (first, consumers) in STORMS.items():
+            if not comparison.wants(name):
+                continue
+            row = comparison.add(f'bytes for each of {consumers:,} consumers while {PROVIDERS} providers start in 5 s', 'lists')
             row.values[FLOOR] = [1.0]
             comparison.alternate(
-                [row], comparison.services, 1, lambda product: load('storm', servers[product], **PROVIDERS, connections=20, seconds=5))
+                [row], comparison.services, 1,
+                lambda product: load('storm', servers[product], first=first, keys=PROVIDERS, connections=consumers, seconds=5))
 
 
 def idle_sessions(comparison):

@@ -218,8 +218,11 @@ public sealed record Limits
     /// <summary>The one-shot child watches on a directory from which its events may be delayed. Only the simulator sets it.</summary>
     internal int PacedWatchers { get; init; } = 4;
 
-    /// <summary>The rate at which these watchers together should have to read the list. Only the simulator sets it.</summary>
-    internal int PacedBytesPerSecond { get; init; } = 256 << 10;
+    /// <summary>
+    /// The rate at which these watchers together may read the list before their events are delayed. It also limits a queue whose next
+    /// change waits for the event, so it must be a real load for a server. Only the simulator sets it.
+    /// </summary>
+    internal int PacedBytesPerSecond { get; init; } = 16 << 20;
 
     /// <summary>
     /// Entries of long access control lists that are compared with identities to notify the watchers of one transaction. Each watcher with

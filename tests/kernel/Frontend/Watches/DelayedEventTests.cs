@@ -11,12 +11,15 @@ public class DelayedEventTests
 {
     private const string Changed = "NodeChildrenChanged /d";
 
+    /// <summary>With this rate, a few watchers are a herd.</summary>
+    private static readonly Limits LowRate = new() { PacedBytesPerSecond = 256 << 10 };
+
     /// <summary>Consumers read the whole list after each event, as Dubbo's do, while 100 providers start within 5 s.</summary>
     [Theory]
-    [InlineData(20, 600), InlineData(4, 600), InlineData(300, 600), InlineData(20, 200)]
-    public void In_a_storm_a_consumer_reads_at_most_eight_times_the_final_list(int consumers, int nameBytes)
+    [InlineData(1000, 600), InlineData(300, 600), InlineData(1000, 200)]
+    public void In_a_herd_a_consumer_reads_at_most_eight_times_the_final_list(int consumers, int nameBytes)
     {
-        var registry = new Registry(consumers, children: 0, nameBytes);
+        var registry = new Registry(consumers, children: 0, nameBytes, new());
         var (consumer, total, last) = (registry.Watchers[0], 0, 0);
         for (var time = 0; time < 6000; time += 10)
         {
@@ -29,6 +32,24 @@ public class DelayedEventTests
         }
         Assert.Equal(4 + 100 * (4 + nameBytes), last);
         Assert.InRange(total, last, 8 * last);
+    }
+
+    /// <summary>The next entry is added only when all hosts have read the previous one, as in ClickHouse's queue of statements.</summary>
+    [Theory]
+    [InlineData(12, 15), InlineData(30, 40)]
+    public void The_hosts_of_a_long_queue_hardly_wait_for_their_events(int hosts, int millisecondsMax)
+    {
+        var registry = new Registry(hosts, children: 1000, nameBytes: 16, new());
+        for (var entry = 0; entry < 20; entry++)
+        {
+            registry.Add();
+            for (var waited = 0; !registry.Watchers[0].HasReceived; waited++)
+            {
+                Assert.True(waited < millisecondsMax);
+                registry.World.Wait(1);
+            }
+            registry.ListAll();
+        }
     }
 
     /// <summary>Each waiter watches the children. The directory also has older children that are no contenders.</summary>
@@ -186,7 +207,7 @@ public class DelayedEventTests
     [Fact]
     public void Held_events_are_counted_and_beyond_their_limit_events_go_out_at_once()
     {
-        var registry = new Registry(limits: new() { NotificationBytesPerTransaction = 1000 });
+        var registry = new Registry(limits: LowRate with { NotificationBytesPerTransaction = 1000 });
         registry.Add();
         registry.ListAll().Add();
         Assert.InRange(registry.Watchers.Count(static watcher => !watcher.HasReceived), 1, 10);
@@ -227,7 +248,7 @@ public class DelayedEventTests
 
         public Registry(int watchers = 20, int children = 100, int nameBytes = 600, Limits? limits = null)
         {
-            (World, _nameBytes) = (new(limits: limits), nameBytes);
+            (World, _nameBytes) = (new(limits: limits ?? LowRate), nameBytes);
             Writer = World.Client();
             Watchers = [.. Enumerable.Range(0, watchers).Select(_ => World.Client())];
             Writer.Call(RequestFrames.Create(1, "/d"));
