@@ -200,13 +200,15 @@ public sealed record Limits
 
     /// <summary>
     /// Gets or initializes the maximum number of notifications per transaction. Once it is exceeded, the remaining watchers are
-    /// disconnected. Their sessions survive, and the clients restore their watches.
+    /// disconnected. Their sessions survive, and the clients restore their watches. A run of events that several watchers share counts in
+    /// full for the first, and as one notification for each of the others.
     /// </summary>
     public int NotificationsPerTransaction { get; init; } = 250_000;
 
     /// <summary>
-    /// Bytes of the notifications for one transaction. Beyond it, the connections of further watchers are closed, as for
-    /// <see cref="NotificationsPerTransaction"/>. It also limits all delayed events together: further ones are sent at once.
+    /// Bytes of the events of one transaction, each counted once however many watchers get it. Beyond it, the connections of further
+    /// watchers are closed, as for <see cref="NotificationsPerTransaction"/>. It also limits all delayed events together: further ones are
+    /// sent at once.
     /// </summary>
     internal long NotificationBytesPerTransaction { get; init; } = 32 << 20;
 

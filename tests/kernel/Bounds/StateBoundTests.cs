@@ -1,4 +1,5 @@
 using Quorate.Kernel;
+using Quorate.Kernel.Primitives;
 using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
@@ -174,18 +175,20 @@ public class StateBoundTests
         Assert.All(watchers, static watcher => Assert.Equal(100, watcher.Take().Length));
     }
 
+    /// <summary>The watchers share these events, so the limit on the work ends them: each notification counts as one item.</summary>
     [Fact]
     public void A_transaction_causes_a_bounded_number_of_notifications()
     {
+        const int Sets = 10_000, Watchers = (int)(Kernel.Frontend.WatchTrigger.WorkMax / WorkMeter.ItemBytes / Sets) + 2;
         var world = SoloWorld.Serving(limits: Base);
         var writer = world.Client();
         writer.Create("/a").SendAll().Take();
-        WorldClient[] watchers = [.. Enumerable.Range(0, 105).Select(_ => world.Client().AddWatch("/", 1).SendAll())];
+        WorldClient[] watchers = [.. Enumerable.Range(0, Watchers).Select(_ => world.Client().AddWatch("/", 1).SendAll())];
         foreach (var watcher in watchers)
             watcher.IgnoresReplies = true;
-        writer.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 10_000)]).SendAll().Expect("multi");
-        Assert.InRange(watchers.Count(static watcher => watcher.IsClosedByServer), 1, 105);
-        Assert.Equal(106, world.Server.SessionCount);   // they resume their sessions
+        writer.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), Sets)]).SendAll().Expect("multi");
+        Assert.InRange(watchers.Count(static watcher => watcher.IsClosedByServer), 1, Watchers);
+        Assert.Equal(Watchers + 1, world.Server.SessionCount);   // they resume their sessions
     }
 
     /// <summary>

@@ -1,0 +1,67 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The limits of a transaction whose events many watchers share (kernel/docs/design/watches.md#shared-events).</summary>
+public class SharedEventTests
+{
+    private const int Watchers = 50, Ephemerals = 100, NameBytes = 200, Persistent = 0, Recursive = 1;
+
+    /// <summary>A little more than the events of the ephemerals take once.</summary>
+    private const int EventBytes = Ephemerals * (NameBytes + 40);
+
+    [Fact]
+    public void The_end_of_a_session_disconnects_no_recursive_watcher_if_its_events_fit_once()
+    {
+        var limits = new Limits { NotificationBytesPerTransaction = EventBytes, NotificationsPerTransaction = Ephemerals + Watchers };
+        Assert.All(EndSession(limits, Recursive), static watcher =>
+        {
+            Assert.False(watcher.IsClosedByServer);
+            Assert.Equal(Enumerable.Range(0, Ephemerals).Select(static i => $"NodeDeleted {PathOf(i)}").Order(), watcher.TakeAll().Order());
+        });
+    }
+
+    [Fact]
+    public void Watchers_are_disconnected_if_the_events_do_not_fit_once() =>
+        Assert.All(
+            EndSession(new() { NotificationBytesPerTransaction = EventBytes / 2 }, Recursive),
+            static watcher => Assert.True(watcher.IsClosedByServer));
+
+    /// <summary>The deletions lie between the child events, so each child event takes an effect for each watcher.</summary>
+    [Fact]
+    public void Shared_events_that_take_memory_for_each_watcher_count_for_each() =>
+        Assert.All(
+            EndSession(new() { NotificationsPerTransaction = Ephemerals * Watchers / 2 }, Persistent),
+            static watcher => Assert.True(watcher.IsClosedByServer));
+
+    [Fact]
+    public void The_copies_for_all_watchers_must_fit_into_the_client_budget() =>
+        Assert.All(
+            EndSession(new() { FrameBytes = 4096, ClientBytes = EventBytes * Watchers / 2 }, Recursive),
+            static watcher => Assert.True(watcher.IsClosedByServer));
+
+    private static string PathOf(int ephemeral) => "/d/" + $"{ephemeral}".PadRight(NameBytes, 'x');
+
+    /// <summary>Closes the owner of the ephemerals in /d. Returns the clients that watch /d in a mode.</summary>
+    private static TestClient[] EndSession(Limits limits, int mode)
+    {
+        var world = new FrontWorld(limits: limits);
+        var owner = world.Client();
+        owner.Call(RequestFrames.Create(1, "/d"));
+        for (var i = 0; i < Ephemerals; i++)
+            Assert.Equal(ErrorCode.Ok, owner.Call(RequestFrames.Create(1, PathOf(i), flags: 1)).Error);
+        TestClient[] watchers = [.. Enumerable.Range(0, Watchers).Select(_ => Watcher(mode))];
+        if (mode == Persistent)
+            Watcher(Recursive);   // so that the deletions are encoded, too
+        owner.Call(RequestFrames.Close(1));
+        return watchers;
+
+        TestClient Watcher(int ofMode)
+        {
+            var client = world.Client();
+            Assert.Equal(ErrorCode.Ok, client.Call(RequestFrames.PathInt(1, OpCode.AddWatch, "/d", ofMode)).Error);
+            return client;
+        }
+    }
+}
