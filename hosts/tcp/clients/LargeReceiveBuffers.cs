@@ -2,8 +2,9 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>The large receive buffers of client sockets. When none is free, a busy client takes that of an idle one. Thread-safe.</summary>
 /// <remarks>
-/// A buffer that shrinks can cost its client a retransmission, so an idle client keeps it until another client needs it. A client with
-/// large segments would stay slow, so it keeps its buffer permanently. Such clients are usually near, and leave a quarter to the others.
+/// A buffer that shrinks can cost its client a retransmission, so an idle client keeps it until another client needs it. A client whose
+/// segments are larger than jumbo frames would stay slow, so it keeps its buffer permanently. Such clients are on the same machine, and
+/// leave a quarter to the others.
 /// </remarks>
 /// <param name="capacity">The number of sockets that may have a large buffer; at least 1.</param>
 internal sealed class LargeReceiveBuffers(int capacity)

@@ -13,7 +13,11 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>The memory of a receive buffer that has grown.</summary>
     public const int LargeReceiveBytes = 256 << 10;
 
-    private const int EthernetBytes = 1500;
+    /// <summary>The most memory of a receive buffer that has shrunk again. It is enough for jumbo frames.</summary>
+    private const int ShrunkReceiveBytesMax = 64 << 10;
+
+    /// <summary>The segments that a shrunk buffer holds. The system offers only a part of a buffer as the window.</summary>
+    private const int ShrunkSegments = 4;
 
     private const int SocketLevel = 1, ReceiveBuffer = 8, Linger = 13, MemoryInfo = 55, BufferLock = 72, OnlySendBuffer = 1;
     private const int TcpLevel = 6, SegmentSize = 2, WindowClamp = 10, UserTimeout = 18, NotSentLowWater = 25;
@@ -56,16 +60,8 @@ internal sealed partial class SystemBuffers(Socket socket)
         Set(socket, TcpLevel, WindowClamp, [LargeReceiveBytes]);
     }
 
-    /// <summary>
-    /// Returns whether segments can be larger than on Ethernet, as over loopback. Once such a peer has seen a large window, it waits for a
-    /// timer before each send into a small one.
-    /// </summary>
-    public bool HasLargeSegments()
-    {
-        Span<int> size = stackalloc int[1];
-        Get(TcpLevel, SegmentSize, size);
-        return size[0] > EthernetBytes;
-    }
+    /// <summary>Returns whether the segments are too large for a shrunk buffer, as over loopback.</summary>
+    public bool HasLargeSegments() => ShrunkReceiveBytes() > ShrunkReceiveBytesMax;
 
     /// <summary>Makes the receive buffer small again. Returns false if it holds unread bytes, whose memory would stay in use.</summary>
     /// <remarks>TCP cannot take back a window. If the peer still fills the old one, the system drops packets, which are resent.</remarks>
@@ -73,7 +69,7 @@ internal sealed partial class SystemBuffers(Socket socket)
     {
         if (ReadMemory().Received > 0)
             return false;
-        KeepReceiveBufferSmall(socket);
+        Set(socket, SocketLevel, ReceiveBuffer, [Math.Min(ShrunkReceiveBytes(), ShrunkReceiveBytesMax) / 2]);
         return true;
     }
 
@@ -92,6 +88,17 @@ internal sealed partial class SystemBuffers(Socket socket)
         SendBytes = queued;
         ReceiveBytes = received;
         UnmeasuredBytes = 0;
+    }
+
+    /// <summary>
+    /// Returns the smallest buffer that does not stall the peer. Once a peer has seen a large window, it waits for a timer before each send
+    /// into a window that is smaller than a segment.
+    /// </summary>
+    private int ShrunkReceiveBytes()
+    {
+        Span<int> segmentBytes = stackalloc int[1];
+        Get(TcpLevel, SegmentSize, segmentBytes);
+        return Math.Max(SmallReceiveBytes, ShrunkSegments * segmentBytes[0]);
     }
 
     private (int Queued, int Received) ReadMemory()

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Hosts.Tcp;
 /// <summary>Real sockets that share four large receive buffers, in virtual time.</summary>
 public sealed class LargeReceiveBuffersTests : IDisposable
 {
-    private const int Much = LargeReceiveBuffers.BusyBytes, Little = 5000, Ethernet = 1460, Jumbo = 8960;
+    private const int Much = LargeReceiveBuffers.BusyBytes, Little = 5000, Ethernet = 1460, Jumbo = 8960, Loopback = 32_000;
     private const int SegmentSizeOption = 2;
 
     private readonly LargeReceiveBuffers _buffers = new(capacity: 4);
@@ -17,7 +17,7 @@ public sealed class LargeReceiveBuffersTests : IDisposable
     public LargeReceiveBuffersTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "receive buffers are limited only on Linux");
 
     private IEnumerable<int> Large =>
-        Enumerable.Range(0, _sockets.Count).Where(i => _sockets[i].Accepted.ReceiveBufferSize > SystemBuffers.SmallReceiveBytes);
+        Enumerable.Range(0, _sockets.Count).Where(i => _sockets[i].Accepted.ReceiveBufferSize > 64 << 10);
 
     public void Dispose()
     {
@@ -28,16 +28,26 @@ public sealed class LargeReceiveBuffersTests : IDisposable
         }
     }
 
-    [Fact]
-    public void A_busy_client_takes_the_buffer_of_one_that_sends_little()
+    [Theory]
+    [InlineData(Ethernet), InlineData(Jumbo)]
+    public void A_busy_client_takes_the_buffer_of_one_that_sends_little(int segmentBytes)
     {
-        Connect(5, Ethernet);
+        Connect(5, segmentBytes);
         Receive(0, Much, periods: 2);
         Receive(1, Little, periods: 2);
         Receive(4, Little, periods: 2);
         Assert.Equal([0, 1, 2, 3], Large);
         Receive(4, Little, periods: 2);
         Assert.Equal([0, 2, 3, 4], Large);
+    }
+
+    [Theory]
+    [InlineData(Ethernet, SystemBuffers.SmallReceiveBytes, SystemBuffers.SmallReceiveBytes), InlineData(Jumbo, 3 * Jumbo, 4 * Jumbo)]
+    public void A_buffer_that_was_taken_still_holds_several_segments(int segmentBytes, int least, int most)
+    {
+        Connect(5, segmentBytes);
+        Receive(4, Much, periods: 2);
+        Assert.InRange(_sockets[0].Accepted.ReceiveBufferSize, least, most);
     }
 
     [Fact]
@@ -64,10 +74,10 @@ public sealed class LargeReceiveBuffersTests : IDisposable
     }
 
     [Fact]
-    public void Clients_with_large_segments_keep_their_buffers_and_leave_a_quarter()
+    public void Clients_with_the_segments_of_loopback_keep_their_buffers_and_leave_a_quarter()
     {
-        Connect(4, Jumbo);
-        Connect(2, Ethernet);
+        Connect(4, Loopback);
+        Connect(2, Jumbo);
         Assert.Equal([0, 1, 2, 4], Large);
         Receive(5, Much, periods: 2);
         Assert.Equal([0, 1, 2, 5], Large);
