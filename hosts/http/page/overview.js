@@ -65,7 +65,7 @@ function problems(status) {
       tag(`code.badge.${problem.severity === 'note' ? 'plain' : 'bad'}`, problem.code),
       tag('p', textOf(problem), ' ', tag('span.muted', problem.nextStep))))),
     footnote('See hosts/docs/operating/problems.md for how to resolve each code.',
-      !status.notes && ' To see all codes and their details here, add conf to 4lw.commands.whitelist.'),
+      !status.dataDir && ' To see all codes and their details here, add conf to 4lw.commands.whitelist.'),
   ];
 }
 

@@ -13,8 +13,7 @@ internal static class LinkRules
         select ProblemKinds.LinkDegraded.With(
             $"The link between members {reports.Key.First} and {reports.Key.Second} is degraded: "
             + $"recent round trips averaged {roundTrip} ms, compared with {best} ms at best.",
-            "Check the network between them for packet loss and congestion.")
-            .WhileChanging($"server.{reports.Key.First}", $"server.{reports.Key.Second}");
+            "Check the network between them for packet loss and congestion.");
 
     private static long Milliseconds(TimeSpan duration) => (long)Math.Ceiling(duration.TotalMilliseconds);
 }

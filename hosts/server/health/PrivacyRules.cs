@@ -18,10 +18,7 @@ internal static class PrivacyRules
     /// <summary>Removes all that can name folders, files or keys. Problems that tell of settings are only counted.</summary>
     public static ServerStatus WithoutSettings(ServerStatus status)
     {
-        var problems = status.Problems
-            .Where(static problem => Array.Exists(OfState, problem.Is))
-            .Select(static problem => new Problem(problem.Code, problem.Severity, problem.Member, Detail: "", AskAMember))
-            .ToList();
+        var problems = CodesOfState(status.Problems);
         var hidden = status.Problems.Count - problems.Count;
         if (hidden > 0)
             problems.Add(ProblemKinds.FurtherProblems.With($"Further problems: {hidden}.", AskAMember));
@@ -30,11 +27,18 @@ internal static class PrivacyRules
             DataDir = "",
             DataLogDir = null,
             MembersFile = null,
-            Notes = null,
+            Notes = CodesOfState(status.Notes ?? []),
             Problems = problems,
             Members = [.. status.Members.Select(WithoutSettings)],
         };
     }
+
+    private static List<Problem> CodesOfState(IEnumerable<Problem> problems) =>
+    [
+        .. from problem in problems
+           where Array.Exists(OfState, problem.Is)
+           select new Problem(problem.Code, problem.Severity, problem.Member, Detail: "", AskAMember),
+    ];
 
     private static MemberStatus WithoutSettings(MemberStatus member) => member with
     {

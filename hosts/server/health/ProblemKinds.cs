@@ -1,6 +1,7 @@
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>The catalogue of problems. Situations with the same remedy share a kind.</summary>
+/// <remarks>An error holds up a rolling restart. So it must endanger the next restart, or need an operator.</remarks>
 internal static class ProblemKinds
 {
     // The ensemble
@@ -33,7 +34,7 @@ internal static class ProblemKinds
     public static readonly ProblemKind ReportMissing = new("report-missing", Severity.Error);
     public static readonly ProblemKind NotServing = new("not-serving", Severity.Error);
     public static readonly ProblemKind LinkMissing = new("link-missing", Severity.Error);
-    public static readonly ProblemKind LinkDegraded = new("link-degraded", Severity.Error);
+    public static readonly ProblemKind LinkDegraded = new("link-degraded", Severity.Note);
     public static readonly ProblemKind MemberBehind = new("member-behind", Severity.Error);
     public static readonly ProblemKind AddressUnreachable = new("address-unreachable", Severity.Error);
 

@@ -50,7 +50,7 @@ internal sealed record ServerStatus
     /// <summary>The problems with the severity of an error.</summary>
     public IReadOnlyList<Problem> Problems { get; init; } = [];
 
-    /// <summary>The problems that do not change the exit code of status; null if the caller may not see them.</summary>
+    /// <summary>The problems that do not change the exit code of status; null if the report has no such list.</summary>
     public IReadOnlyList<Problem>? Notes { get; init; }
 
     /// <summary>Whether its own server line has the role observer.</summary>

@@ -406,13 +406,13 @@ public sealed class OperatorCommandTests
     [Fact(Timeout = 640_000)]
     public async Task The_status_names_a_lossy_link()
     {
-        const string Problem = "link-degraded: The link between members 1 and 2 ";
+        const string Note = "note      link-degraded: The link between members 1 and 2 ";
         var cancel = TestContext.Current.CancellationToken;
         ProxyLinks? links = null;
         await using var trio = Trio.On(ports => links = new(ports), ("quorate.electionTimeout", "200"));
         await trio.Start(cancel);
         links!.MakeLossy(0, 1);
-        while (!(await Run(trio.Members[2], "status")).Output.Contains(Problem))
+        while (!(await Run(trio.Members[2], "status")).Output.Contains(Note))
             await Task.Delay(TimeSpan.FromSeconds(2), cancel);   // each poll starts a process
     }
 

@@ -108,7 +108,9 @@ public sealed class RuleTests
         var members = Facts.WithSettings(new() { ["skipACL"] = "yes" }, new() { ["skipACL"] = "no" });
         var status = Facts.WithSecond(Facts.Absent with { UnreachableReason = "host2:2888: Connection refused" });
         status = status with { Problems = [.. EnsembleRules.Check(status, null, []), .. SettingRules.Differences(members)] };
+        status = status with { Notes = [ProblemKinds.LinkDegraded.With("slow"), SettingRules.LinesDiffer("/data")] };
         var shown = PrivacyRules.WithoutSettings(status);
+        Assert.True(shown.Notes is [{ Code: "link-degraded", Detail: "" }]);
         Assert.True(shown.Problems is [{ Code: "member-unreachable", Member: 2, Detail: "" }, { Code: "further-problems" }]);
         Assert.DoesNotMatch("skipACL|refused|/data", JsonSerializer.Serialize(shown, ControlJson.Default.ServerStatus));
     }
