@@ -13,7 +13,10 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 
     private const int RankedSessions = 100, RankedSubtrees = 50;
 
+    private static readonly string[] MonitoringCommands = ["ruok", "monitor", "mntr"];
+
     private readonly string _commandPath = options.Http!.CommandPath;
+    private readonly string[] _monitoringPaths = [.. MonitoringCommands.Select(name => $"{options.Http!.CommandPath}/{name}")];
     private readonly MetricsPage _metrics = new(options, server);
     private readonly AdminCommands _commands = new(options);
     private readonly ZnodePages _znodes = new(options);
@@ -35,7 +38,9 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             case "/readyz":
                 return await Ask(Readiness, ended => ended ? Ended() : Unavailable("The server is starting."));
         }
-        if (hasCommands && !IsOwnName(request.Host.Host))
+        // These commands show no more than the pages above, and monitors ask for them under any name.
+        var isMonitoring = _monitoringPaths.Contains(path);
+        if (hasCommands && !isMonitoring && !IsOwnName(request.Host.Host))
             return Page.Text(
                 StatusCodes.Status403Forbidden,
                 $"{request.Host.Host} is not a known hostname for this server. "
@@ -55,7 +60,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                 var hostLines = MntrLines.Text;
                 Page Run(Server state) => _commands.Run(name, hostLines, state, caller);
                 Page Without(bool _) => _commands.NotServing(name);
-                return await (name is "ruok" or "monitor" or "mntr" ? Ask<Page>(Run, Without) : AskInTurn(Run, Without, gone));
+                return await (isMonitoring ? Ask<Page>(Run, Without) : AskInTurn(Run, Without, gone));
             }
         }
         return Page.Text(

@@ -76,9 +76,10 @@ public sealed class HttpPrivacyTests
         await using var server = await Start();
         foreach (var name in (string[])["192.0.2.1", "host1", "Quorate.example.com"])
             Assert.Equal(HttpStatusCode.OK, (await Get(name, "/commands/dump")).Status);
-        Assert.Equal(HttpStatusCode.Forbidden, (await Get("attacker.example.com", "/commands/dump")).Status);
-        Assert.Equal(HttpStatusCode.Forbidden, (await Get("attacker.example.com", "/")).Status);
-        Assert.Equal(HttpStatusCode.OK, (await Get("attacker.example.com", "/metrics")).Status);
+        foreach (var path in (string[])["/", "/commands", "/commands/dump", "/commands/stats", "/api/znode/commands/ruok"])
+            Assert.Equal(HttpStatusCode.Forbidden, (await Get("attacker.example.com", path)).Status);
+        foreach (var path in (string[])["/metrics", "/commands/ruok", "/commands/monitor", "/commands/mntr"])
+            Assert.Equal(HttpStatusCode.OK, (await Get("attacker.example.com", path)).Status);
     }
 
     [Fact]
