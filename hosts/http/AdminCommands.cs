@@ -110,7 +110,7 @@ internal sealed class AdminCommands(ServerOptions options)
 
     private void Configuration(Source from, Utf8JsonWriter json)
     {
-        foreach (var line in options.Settings.ConfLinesIn(from.Server.Admin.Mode))
+        foreach (var line in options.Settings.CurrentConfLines(from.Server.Admin.Mode, from.Server.Admin.DiskBytes))
             if (line.Split('=', 2) is [var key, var value])
                 Value(json, SnakeCase(key), value);
     }

@@ -206,13 +206,24 @@ public sealed record Settings
     /// <summary>The output lines of the four-letter word conf, as key=value.</summary>
     internal IReadOnlyList<string> ConfLines { get; init; } = [];
 
-    /// <summary>Returns these lines for a mode as in srvr. A reconfig may have changed the role of the server line.</summary>
-    internal IReadOnlyList<string> ConfLinesIn(string mode)
+    /// <summary>Whether the journal has a directory of its own. Otherwise conf shows the size of all files for both directories.</summary>
+    internal bool HasJournalDirectory { get; init; }
+
+    /// <summary>Returns <see cref="ConfLines"/> with the current values of those that change.</summary>
+    /// <param name="mode">The mode, as in srvr. A reconfig may have changed the role of the server line.</param>
+    /// <param name="diskBytes">The sizes of the files, in bytes.</param>
+    internal IReadOnlyList<string> CurrentConfLines(string mode, (long Snapshots, long Journal) diskBytes)
     {
-        if (mode is "read-only")
-            return ConfLines;
-        var peerType = mode is "observer" ? "peerType=1" : "peerType=0";
-        return new List<string>(ConfLines).ConvertAll(line => line is "peerType=0" or "peerType=1" ? peerType : line);
+        var allBytes = diskBytes.Snapshots + diskBytes.Journal;
+        var (dataBytes, logBytes) = HasJournalDirectory ? diskBytes : (allBytes, allBytes);
+        return new List<string>(ConfLines).ConvertAll(line => line switch
+        {
+            "dataDirSize=0" => FormattableString.Invariant($"dataDirSize={dataBytes}"),
+            "dataLogSize=0" => FormattableString.Invariant($"dataLogSize={logBytes}"),
+            "peerType=0" when mode is "observer" => "peerType=1",
+            "peerType=1" when mode is not ("observer" or "read-only") => "peerType=0",
+            _ => line,
+        });
     }
 
     /// <summary>The output lines of the four-letter word envi after zookeeper.version, as key=value.</summary>

@@ -3,30 +3,29 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>The output of the four-letter word conf, with the names and the order of ZooKeeper.</summary>
 internal static class ConfCommand
 {
-    /// <summary>Returns the lines, in the form key=value.</summary>
+    /// <summary>Returns the lines, in the form key=value. The kernel fills in the current sizes of the directories.</summary>
     /// <param name="options">The options of the server.</param>
     /// <param name="own">The server line of this member; null if there are no server lines.</param>
     /// <param name="tickTime">The tick time in milliseconds.</param>
-    public static string[] Lines(ServerOptions options, ServerLine? own, int tickTime)
-    {
-        var data = Path.GetFullPath(options.DataDir);
-        var log = Path.GetFullPath(options.DataLogDir ?? options.DataDir);
-        return
-        [
-            Line("clientPort", options.Clients?.Port ?? -1),
-            Line("secureClientPort", options.SecureClients?.Port ?? -1),
-            $"dataDir={data}",
-            Line("dataDirSize", SizeOf(data)),
-            $"dataLogDir={log}",
-            Line("dataLogSize", SizeOf(log)),
-            Line("tickTime", tickTime),
-            Line("maxClientCnxns", options.Limits.ConnectionsPerAddress),
-            Line("minSessionTimeout", (long)options.Settings.MinSessionTimeout.TotalMilliseconds),
-            Line("maxSessionTimeout", (long)options.Settings.MaxSessionTimeout.TotalMilliseconds),
-            Line("clientPortListenBacklog", options.ListenBacklog),
-            .. Member(options, own),
-        ];
-    }
+    public static string[] Lines(ServerOptions options, ServerLine? own, int tickTime) =>
+    [
+        Line("clientPort", options.Clients?.Port ?? -1),
+        Line("secureClientPort", options.SecureClients?.Port ?? -1),
+        $"dataDir={DataDirectory(options)}",
+        Line("dataDirSize", 0),
+        $"dataLogDir={LogDirectory(options)}",
+        Line("dataLogSize", 0),
+        Line("tickTime", tickTime),
+        Line("maxClientCnxns", options.Limits.ConnectionsPerAddress),
+        Line("minSessionTimeout", (long)options.Settings.MinSessionTimeout.TotalMilliseconds),
+        Line("maxSessionTimeout", (long)options.Settings.MaxSessionTimeout.TotalMilliseconds),
+        Line("clientPortListenBacklog", options.ListenBacklog),
+        .. Member(options, own),
+    ];
+
+    /// <summary>Returns whether the lines name two different directories.</summary>
+    public static bool HasJournalDirectory(ServerOptions options) =>
+        Path.TrimEndingDirectorySeparator(DataDirectory(options)) != Path.TrimEndingDirectorySeparator(LogDirectory(options));
 
     /// <summary>Returns the lines about this member. The kernel adds the list of members.</summary>
     private static string[] Member(ServerOptions options, ServerLine? own) => options.Peers is null || own is null
@@ -41,15 +40,7 @@ internal static class ConfCommand
 
     private static string Line(string key, long value) => string.Create(CultureInfo.InvariantCulture, $"{key}={value}");
 
-    private static long SizeOf(string folder)
-    {
-        try
-        {
-            return new DirectoryInfo(folder).EnumerateFiles().Sum(static file => file.Length);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return 0;   // a folder that does not exist counts as empty, and one that cannot be read stops the start soon after this
-        }
-    }
+    private static string DataDirectory(ServerOptions options) => Path.GetFullPath(options.DataDir);
+
+    private static string LogDirectory(ServerOptions options) => Path.GetFullPath(options.DataLogDir ?? options.DataDir);
 }

@@ -109,6 +109,7 @@ internal sealed class ServerOptionsBuilder
             {
                 Version = $"{settings.Version}, built on {BuildDate.Text}",
                 ConfLines = [.. ConfCommand.Lines(options, Ensemble.Own, TickMilliseconds).Select(static it => PrintableText.Escape(it))],
+                HasJournalDirectory = ConfCommand.HasJournalDirectory(options),
                 EnviLines = [.. EnviCommand.Lines.Select(static it => PrintableText.Escape(it))],
             },
         };

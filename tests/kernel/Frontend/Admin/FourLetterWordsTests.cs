@@ -13,7 +13,7 @@ public class FourLetterWordsTests
     {
         FourLetterWordsAllowed = ["*"],
         Version = "3.9.4-quorate, built on 2026-01-01",
-        ConfLines = ["clientPort=2181", "tickTime=2000"],
+        ConfLines = ["clientPort=2181", "dataLogSize=0", "tickTime=2000"],
         EnviLines = ["host.name=here"],
     };
 
@@ -22,7 +22,7 @@ public class FourLetterWordsTests
     {
         Assert.Equal("imok", Answer("ruok"));
         Assert.Equal("rw", Answer("isro"));
-        Assert.Equal("clientPort=2181\ntickTime=2000\n", Answer("conf"));
+        Assert.Equal("clientPort=2181\ndataLogSize=67109448\ntickTime=2000\n", Answer("conf"));
         Assert.Equal("Environment:\nzookeeper.version=3.9.4-quorate, built on 2026-01-01\nhost.name=here\n", Answer("envi"));
         Assert.Equal("datadir_size: 111\nlogdir_size: 67109337\n", Answer("dirs"));
     }

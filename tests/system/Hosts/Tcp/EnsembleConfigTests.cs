@@ -101,7 +101,7 @@ public sealed class EnsembleConfigTests : IDisposable
             options.Settings.Ensemble);
         Assert.Equal(("127.0.0.1", 2182), (options.Clients!.Host, options.Clients.Port));
         Assert.Equal("peerType=1", options.Settings.ConfLines[^1]);
-        Assert.Equal("peerType=0", options.Settings.ConfLinesIn("follower")[^1]);   // after a reconfig
+        Assert.Equal("peerType=0", options.Settings.CurrentConfLines("follower", default)[^1]);   // after a reconfig
         Assert.True(PeerAddress.TryParse("[::1]:2881:3881", out var address));
         Assert.Equal(("::1", 2881, "[::1]:2881"), (address.Host, address.Port, address.ToString()));
     }

@@ -561,6 +561,15 @@ public class ZooConfigTests
             lines);
     }
 
+    [Theory]
+    [InlineData("", 1020, 1020), InlineData("dataLogDir=/d/", 1020, 1020), InlineData("dataLogDir=/journal", 20, 1000)]
+    public void Conf_shows_the_size_of_the_files_in_each_directory(string line, long dataBytes, long logBytes)
+    {
+        var lines = Read(Least + line).Settings.CurrentConfLines("standalone", (Snapshots: 20, Journal: 1000));
+        Assert.Contains($"dataDirSize={dataBytes}", lines);
+        Assert.Contains($"dataLogSize={logBytes}", lines);
+    }
+
     /// <summary>Reads a key together with those that it needs.</summary>
     private static ServerOptions Read(string key, string value)
     {
