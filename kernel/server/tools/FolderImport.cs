@@ -144,6 +144,8 @@ internal sealed class FolderImport
         _notes.AddRange(ExceededLimits);
         if (LostAcls is not null)
             _notes.Add(LostAcls);
+        if (new UnreadableParents(machine.Tree).Describe() is { } unreadable)
+            _notes.Add(unreadable);
         var unusable = ImportObstacles.Identities(machine.Tree);
         if (unusable.Count > 0)
             _notes.Add(ImportObstacles.OnIdentities);

@@ -109,6 +109,24 @@ public sealed class GapTests
         Assert.Contains(import.Summary.Notes, static note => note.Contains("java.security.auth.login.config", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("ip", "world", "world", "/a")]
+    [InlineData("ip", "ip", "world", "/a, /a/b")]
+    [InlineData("world", "ip", "sasl", "/a/b")]
+    [InlineData("ip", "sasl", "ip", "/a, /a/b")]
+    [InlineData("ip", "world", "ip", "/a")]
+    [InlineData("world", "ip", "ip", null)]
+    [InlineData("world", "world", "world", null)]
+    public void Each_ancestor_is_named_that_the_users_of_a_znode_may_not_read(string top, string middle, string bottom, string? named)
+    {
+        var log = new LogFile().Create(1, "/a", 1, acl: top).Create(2, "/a/b", 1, acl: middle).Create(3, "/a/b/c", 1, acl: bottom).Bytes();
+        var import = new FolderImport(["snapshot.0"], ["log.1"], new());
+        import.Give(Snapshot());
+        import.Give(log);
+        var note = import.Summary!.Notes.SingleOrDefault(static note => note.StartsWith("exists", StringComparison.Ordinal));
+        Assert.Equal(named, note?.Split("READ on: ")[1]);
+    }
+
     [Fact]
     public void Each_limit_that_the_data_exceed_is_named_with_its_key()
     {
