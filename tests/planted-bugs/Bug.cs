@@ -435,6 +435,8 @@ internal enum Bug
     InterruptedRepairLosesTarget,
     [Planted("Failed reads", 3, "A snapshot that cannot be read counts as damaged.")]
     FailedReadIsDamage,
+    [Planted("Failed reads", 3, "A start continues without an unreadable segment that it needs.")]
+    NeededSegmentSkipped,
     [Planted("Corrupt members", 3, "The superblock keeps its membership when the member takes a snapshot.")]
     MembershipNotInSuperblock,
     [Planted("Corrupt members", 3, "Recovery ignores a change of the membership that lies behind damage.")]

@@ -9,6 +9,8 @@ internal static class StoppedMember
     /// <summary>The instruction for the operator.</summary>
     public const string NameJournal = "Specify its location: --dataLogDir DIR.";
 
+    private const string IfJournalIsLost = " If the journal is permanently lost, specify the data directory to save its last snapshot.";
+
     /// <summary>Recovers the state of the member without changing its folder.</summary>
     /// <param name="folder">The data folder.</param>
     /// <param name="logs">The folder of the journal; null if the operator has not given one.</param>
@@ -30,16 +32,13 @@ internal static class StoppedMember
         if (inspection.Refusal is { } refusal)
             throw new StartRefusedException($"A server could not start on {folder}, so it cannot be backed up: {refusal}");
         if (logs is null && LacksJournal(inspection, found))
-            throw new StartRefusedException($"{folder} is incomplete: {NoJournal}");
+            throw new StartRefusedException($"{folder} is incomplete: {NoJournal}{(acceptsLoss ? IfJournalIsLost : "")}");
         if (files.JournalElsewhere is { } problem)
             throw new StartRefusedException($"{folder} is incomplete: {problem} {NameJournal}");
         if (inspection.State is not { Index.Value: > 0 } && inspection.Notes.Count > 0)
             throw new StartRefusedException($"{folder} contains no recoverable state: {inspection.Notes[0]}");
         if (inspection.State is not { Index.Value: > 0 })
             throw new StartRefusedException($"{folder} contains no state: this member has never joined a cluster.");
-        if (LacksJournal(inspection, found))
-            throw new StartRefusedException($"{logs} has neither a journal nor a tail mark, so the writes since the last snapshot are "
-                + "missing. Put these files back, or restore an earlier backup.");
         return inspection;
     }
 

@@ -81,8 +81,8 @@ internal static class JournalLocation
                 ? $"Mount the device, or put the files {files} back. If only {IdFile} is lost, delete {LocationFile} in dataDir. "
                 : $"Set dataLogDir={folder}; or move the files {files} from there to {dataLogDir}. ")
             + "If that journal is permanently lost and other members have the data, start this member with an empty directory. "
-            + "A standalone server, or a restored directory that has never served clients, can resume from its last snapshot, "
-            + $"losing later writes, if you delete {Path.Combine(dataDir, LocationFile)}.";
+            + $"Otherwise delete {Path.Combine(dataDir, LocationFile)} and start the server again. "
+            + "Unless the directory has just been restored, the server then explains how to continue from its last snapshot.";
     }
 
     private static void Remember(string dataDir, string dataLogDir)

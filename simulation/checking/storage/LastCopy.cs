@@ -2,9 +2,9 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of deletions: a member never deletes its last copy of anything (kernel/docs/design/storage.md#files-set-aside). After a
-/// failed read, a start changes nothing and does not succeed. A member with a damaged disk deletes a file only if it has set a copy aside,
-/// or holds the committed entries of the file elsewhere. It deletes a copy only if it holds all entries of the damaged folder again, in the
-/// same history. The only voter of an ensemble begins no repair.
+/// failed read, a start changes nothing and does not succeed, unless the file is a segment that the snapshot contains. A member with a
+/// damaged disk deletes a file only if it has set a copy aside, or holds the committed entries of the file elsewhere. It deletes a copy
+/// only if it holds all entries of the damaged folder again, in the same history. The only voter of an ensemble begins no repair.
 /// </summary>
 /// <remarks>
 /// The checker reads the bytes that a disk has reported as flushed, and compares them with the committed log. A server can know no more:
@@ -15,6 +15,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 {
     private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];     // by id: a damaged disk at the last start
     private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];   // the ends of the folders set aside
+    private readonly bool[] _lacksFile = new bool[byte.MaxValue + 1];   // by id: whether the last start failed to read a needed file
     private LogIndex _applied;
     private Membership? _membership;   // the last one that any member has applied
 
@@ -22,6 +23,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
     public override void Started(ServerId member)
     {
         var disk = world.Members[world.NodeOf(member)].Disk;
+        _lacksFile[member.Value] = false;
         _found[member.Value] = disk.Damage.HasHappened ? DurableLog.AsReported(disk) : null;
         if (_setAside[member.Value] is not null && !disk.Files.Any(static file => file.Name.IsSetAside && file.Length > 0))
             _setAside[member.Value] = null;
@@ -30,7 +32,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
     /// <summary>Checks a server that has read its disk and takes part.</summary>
     public override void Recovered(MemberComputer member)
     {
-        if (member.Disk.HasFailedRead)
+        if (_lacksFile[member.Id.Value])
             Report($"Member {member.Id} has started although it could not read a file.");
     }
 
@@ -39,7 +41,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
         var file = request.Place.File;
         if (request.Kind is not (EffectKind.DiskWrite or EffectKind.DiskDrop or EffectKind.DiskSetAside))
             return;
-        if (member.IsReading && member.Disk.HasFailedRead)
+        if (member.IsReading && _lacksFile[member.Id.Value])
             Report($"Member {member.Id} could not read a file during its start, and changes {DiskRequests.NameOf(file)}.");
         if (_found[member.Id.Value] is not { } found)
             return;
@@ -51,6 +53,12 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
             Deletes(member, found, file);
     }
 
+    public override void DiskDone(MemberComputer member, DiskTicket ticket, DiskOutcome outcome)
+    {
+        if (outcome == DiskOutcome.Failed && member.IsReading)
+            _lacksFile[member.Id.Value] |= !member.Disk.Unreadable.All(file => IsSegmentInSnapshot(member.Disk, file));
+    }
+
     /// <inheritdoc/>
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
@@ -60,6 +68,18 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
         if (entry.Command.ReconfigDecision is { IsEmpty: false } decision
             && ReconfigDecision.Read(decision).Membership is { IsEmpty: false } membership)
             _membership = Membership.Decode(membership);
+    }
+
+    /// <summary>Returns whether a file is a segment, and a later one begins no later than right after a snapshot.</summary>
+    private static bool IsSegmentInSnapshot(SimDisk disk, DiskFile file)
+    {
+        if (file.Kind != DiskFileKind.Journal)
+            return false;
+        var snapshots = DurableLog.AsCached(disk).NamedSnapshots;
+        return disk.Files.Where(later => later.Name.Kind == DiskFileKind.Journal && later.Name.Number > file.Number)
+            .Select(static later => SegmentPreamble.Read(later.Cached(), later.Name.Number))
+            .Where(static preamble => preamble.Condition == BlockCondition.Valid)
+            .Any(preamble => snapshots.Any(snapshot => snapshot.Position.Index >= preamble.Header.Before.Index));
     }
 
     private void SetsAside(MemberComputer member, DurableLog found)

@@ -30,6 +30,7 @@ internal sealed class SimDisk(
     private readonly SimFile.SharedPools _memory = new();
     private readonly Dictionary<ulong, Request> _open = [];   // by the number of the request
     private ulong _requests;
+    private readonly List<DiskFile> _unreadable = [];
     private RandomStream _timing = timing;
     private RandomStream _chance = chance;
     private readonly List<(FaultCue Cue, DiskFileKind Kind, Func<bool> Then)> _awaited = [];
@@ -53,7 +54,10 @@ internal sealed class SimDisk(
     public int FailingReads { get; set; }
 
     /// <summary>Whether a read or a listing of the current server has failed.</summary>
-    public bool HasFailedRead { get; private set; }
+    public bool HasFailedRead => _unreadable.Count > 0;
+
+    /// <summary>The files that the current server has failed to read. A failed listing adds the default value.</summary>
+    public IReadOnlyList<DiskFile> Unreadable => _unreadable;
 
     /// <summary>Whether a flush has failed since the last loss of power.</summary>
     public bool HasFailedFlush { get; private set; }
@@ -138,10 +142,10 @@ internal sealed class SimDisk(
             return;
         }
         var outcome = Perform(request, out var found);
-        if (request.Kind is EffectKind.DiskRead or EffectKind.DiskList)
-            HasFailedRead |= outcome is DiskOutcome.Failed;
-        else
+        if (request.Kind is not (EffectKind.DiskRead or EffectKind.DiskList))
             _hasFailed |= outcome is DiskOutcome.Full or DiskOutcome.Failed;
+        else if (outcome is DiskOutcome.Failed)
+            _unreadable.Add(request.Place.File);
         pool.Return(request.Bytes);
         owner.DiskDone(request.Ticket, outcome, found);
     }
@@ -158,7 +162,7 @@ internal sealed class SimDisk(
             pool.Return(request.Bytes);
         }
         _open.Clear();
-        HasFailedRead = false;
+        _unreadable.Clear();
     }
 
     /// <summary>Handles a loss of power.</summary>

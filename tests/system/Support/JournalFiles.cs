@@ -4,12 +4,12 @@ namespace Quorate.Tests.Support;
 internal static class JournalFiles
 {
     /// <summary>
-    /// Waits until a new server needs no further file. It may create the tail mark after it has begun to listen, and stops if a test has
-    /// taken its folder away by then.
+    /// Waits until a new server needs no further file. It may create its first segment after it has begun to listen, and stops if a test
+    /// has taken its folder away by then.
     /// </summary>
     public static async Task Created(string folder)
     {
-        while (new FileInfo(Path.Combine(folder, "tailmark")) is not { Exists: true, Length: > 0 })
+        while (!Directory.Exists(folder) || !Directory.EnumerateFiles(folder, "journal-*").Any())
             await Task.Delay(10, TestContext.Current.CancellationToken);
     }
 }

@@ -223,10 +223,6 @@ internal sealed class ServerRecovery : IRecoverySink
             _lifecycle.Fail(RecoveryText.OtherId(owner, _settings.Id), effects);
             return;
         }
-        // A crash before the first write looks the same, so this is not a reason to refuse.
-        var wasMember = state.Ensemble != 0 && !EnsembleId.IsProvisional(state.Ensemble);
-        if (wasMember && folder.Journal.Mark.Sequence == 0)
-            _trace.Log(LogSeverity.Warning, 0, RecoveryText.NoJournal);
         if (state is { Ensemble: 0, Starts: 0 })
             state = WithOwnDiskId(state);
         if (BootstrapsAlone(state) && !TryBootstrapOn(ref state, effects))

@@ -14,6 +14,9 @@ internal static class RecoveryText
 
     private const string CheckDevice = "Check the device and the system log.";
 
+    private const string NoMajorityWithout =
+        "If the others cannot form a majority without it, follow \"Lost majority\" in hosts/docs/operating/recovery.md.";
+
     private const string AfterRestore = "After a restore, move only journal-* and tailmark out of dataLogDir.";
 
     public const string ThenStart = ", then start the server again.";
@@ -37,16 +40,10 @@ internal static class RecoveryText
     public const string Replace = "Move everything but myid out of its data directory and start it again. "
         + "Then readmit it from another member's host: quorate members replace ID.";
 
-    public const string TailMarkReplaced = "The tail mark is missing or corrupt, and is being recreated. The journal ends cleanly, "
-        + "but if its newest segment was lost too, acknowledged writes are missing.";
+    public const string TailMarkLost = "The tail mark is missing or corrupt, so it is unknown where the journal ended. "
+        + "Acknowledged writes may have been lost with it.";
 
     public const string TailMarkSlotCorrupt = $"One slot of the tail mark is corrupt. Using the other slot. {CheckDevice}";
-
-    public const string NoJournal = "This server has run before, but has neither a journal nor a tail mark. "
-        + "If these files were deleted, all writes since its last snapshot are lost.";
-
-    public const string SegmentNotNeeded =
-        "If the file stays unreadable, move it out of the directory: the snapshot contains all its entries.";
 
     public static string OtherId(ServerId owner, ServerId id) =>
         $"This data directory belongs to member {owner}, but this server has id {id} (without server lines, it is always 1). If it "
@@ -90,16 +87,12 @@ internal static class RecoveryText
 
     public static string NoSnapshot(IEnumerable<string> problems) => $"{string.Join(' ', problems)} No older snapshot is intact. {Restore}";
 
-    public static string TornWithoutMark(ulong segment, long offset) =>
-        $"journal segment {segment}, offset {offset}: the log ends with an incomplete write. "
-        + "The tail mark is missing or corrupt, so it is unknown whether that write was acknowledged.";
-
     public static string NeedsRepair(LogIndex last, RepairTarget repairTarget) => $"Entries up to {last} are intact and were kept. "
         + "The other members will supply the rest. Until this member holds "
         + (repairTarget.IsUnknown
-            ? "everything that a confirmed leader has, it does not vote"
-            : $"entry {repairTarget.Position.Index} again, it votes only for members that have this entry")
-        + ", and it does not start elections.";
+            ? $"everything that a confirmed leader has, it does not vote, and it does not start elections. {NoMajorityWithout}"
+            : $"entry {repairTarget.Position.Index} again, it votes only for members that have this entry, "
+                + "and it does not start elections.");
 
     public static string RingTooSmall(LogIndex commit, LogIndex last) =>
         $"The journal ends at entry {last}, but only entries up to {commit} are known to be committed. "
@@ -108,7 +101,7 @@ internal static class RecoveryText
 
     public static string Torn(ulong segment, long offset, LogIndex last) =>
         $"journal segment {segment}, offset {offset}: the log ends with an incomplete write from a crash. "
-        + $"The write was never acknowledged. The log now ends at entry {last}.";
+        + $"The log now ends at entry {last}.";
 
     public static string Damage(string what, LogIndex last) => $"{what} The journal is intact up to entry {last}. "
         + "Keep this directory: quorate inspect shows what is readable, and quorate snapshot backs that up. "
@@ -123,6 +116,9 @@ internal static class RecoveryText
 
     public static string HeaderLost(ulong segment) =>
         $"journal segment {segment}, offset 0: both copies of the header are corrupt, so the segment cannot be used. {CheckDevice}";
+
+    public static string OldSegmentUnreadable(ulong segment) =>
+        $"journal segment {segment} could not be read. The snapshot contains its entries. {CheckDevice}";
 
     public static string NewestSegmentLost(ulong segment, bool exists) => exists
         ? $"journal segment {segment}, offset 0: the header is corrupt or truncated. This segment held the newest writes."

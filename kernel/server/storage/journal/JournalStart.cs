@@ -18,5 +18,5 @@ internal sealed record JournalStart(
     TailMarkState Mark)
 {
     /// <summary>The state of a journal in an empty folder.</summary>
-    public static JournalStart Empty { get; } = new(LogPosition.Start, LogIndex.Zero, 0, 1, [], default);
+    public static JournalStart Empty { get; } = new(LogPosition.Start, LogIndex.Zero, 0, 1, [], TailMarkState.First);
 }

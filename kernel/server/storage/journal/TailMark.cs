@@ -17,6 +17,9 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
 
     public const int FileBytes = SlotDistance + SlotBytes;
 
+    /// <summary>The mark that <see cref="Advance"/> leaves in a new data directory.</summary>
+    public static TailMarkState First => new(Sequence: 2, LogPosition.Start, Segment: 0);
+
     /// <summary>The offset of this mark in the file.</summary>
     public long Offset => (long)(Sequence & 1) * SlotDistance;
 
@@ -29,13 +32,12 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
         SealedBlock.Seal(slot, Magic, fields.Length);
     }
 
-    /// <summary>Writes this mark to its slot in the tail mark file, and flushes it.</summary>
-    public void WriteSlot(DiskRequests disk, Effects effects)
+    /// <summary>Writes, flushes and returns the next mark. A new file gets it in both slots, so that it survives a bad sector.</summary>
+    public TailMarkState Advance(in LogPosition position, ulong segment, DiskRequests disk, Effects effects)
     {
-        Span<byte> slot = stackalloc byte[SlotBytes];
-        Write(slot);
-        disk.Write(effects, TailMark.File, Offset, slot);
-        disk.Flush(effects, TailMark.File);
+        var next = new TailMarkState(Sequence + 1, position, segment);
+        next.WriteSlot(disk, effects);
+        return Sequence == 0 ? next.Advance(position, segment, disk, effects) : next;
     }
 
     public static BlockCondition Read(ReadOnlySpan<byte> slot, out TailMarkState state)
@@ -51,11 +53,20 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
 
     /// <summary>Returns the bytes of a slot, as far as the file has them.</summary>
     public static ReadOnlySpan<byte> Slot(ReadOnlySpan<byte> file, int slot) => SealedBlock.At(file, slot * SlotDistance, SlotBytes);
+
+    private void WriteSlot(DiskRequests disk, Effects effects)
+    {
+        Span<byte> slot = stackalloc byte[SlotBytes];
+        Write(slot);
+        disk.Write(effects, TailMark.File, Offset, slot);
+        disk.Flush(effects, TailMark.File);
+    }
 }
 
 /// <summary>A file that records what the segments cannot show: which is the newest, and that its last batch was flushed.</summary>
 /// <remarks>
-/// A mark names each segment before it gets a record, so that recovery notices if the file is lost.
+/// A mark names each segment before it gets a record, so that recovery notices if the file is lost. Recovery writes the first mark before
+/// the superblock counts a start, so it also notices if the mark is lost (docs/design/storage.md#lost-targets).
 /// While the journal is busy, the flush marks of later records and of the segment cover the earlier batches. Only the last batch before a
 /// pause has no successor, so a damaged record in it would look like a torn write (docs/design.md#torn-tail-or-corruption). A tail mark is
 /// therefore also written when the journal is idle. Marks alternate between two slots, so a torn mark leaves the previous one intact.
@@ -80,8 +91,7 @@ internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
     public void Write(in LogPosition position, ulong segment, Effects effects)
     {
         Invariant.Holds(!IsBusy);
-        _newest = new(_newest.Sequence + 1, position, segment);
-        _newest.WriteSlot(_disk, effects);
+        _newest = _newest.Advance(position, segment, _disk, effects);
     }
 
     /// <summary>Processes a completion. Returns false if the request was not made here.</summary>

@@ -7,7 +7,7 @@ internal enum RecordStatus : byte
     Valid,
     /// <summary>Replaced by a later segment or an installed snapshot. It is evidence of nothing.</summary>
     Superseded,
-    /// <summary>Written after everything that was acknowledged, and interrupted by a crash. The next start removes it.</summary>
+    /// <summary>Incomplete, and after everything that a flush mark covers. The next start removes it.</summary>
     Torn,
     /// <summary>Damage to a part of the log.</summary>
     Damaged,

@@ -6,7 +6,10 @@ internal sealed class RecoveredSegment(ulong number, long length, SegmentPreambl
     public ulong Number => number;
     public long Length => length;
     public SegmentPreamble Preamble => preamble;
-    public bool HasHeader => preamble.Condition == BlockCondition.Valid;
+    public bool HasHeader => !IsUnreadable && preamble.Condition == BlockCondition.Valid;
+
+    /// <summary>Whether reading the preamble has failed. The file may be intact, so it is kept.</summary>
+    public bool IsUnreadable { get; init; }
 
     /// <summary>The index of the first record.</summary>
     public LogIndex First => preamble.Header.First;

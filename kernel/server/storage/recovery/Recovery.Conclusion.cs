@@ -28,8 +28,6 @@ internal sealed partial class Recovery
             _notes.Add(Damage.Text);
         else if (_journal.TornAt is { } torn)
             _notes.Add(RecoveryText.Torn(torn.Segment, torn.Offset, _journal.Last.Index));
-        if (_journal.IsMarkLost && !_isDamaged)
-            _notes.Add(RecoveryText.TailMarkReplaced);
         if (_isDamaged && !TryPrepareSetAside())
         {
             Refuse(RecoveryText.NoRoomAside(string.Join(' ', _notes)));
@@ -130,9 +128,8 @@ internal sealed partial class Recovery
                 case Step.OpenEmptySegment:
                     _emptySegment?.WritePreamble(_disk, effects);
                     break;
-                case Step.NameNewestSegment when _mark.Segment < NewestSegmentNumber:
-                    _mark = new(_mark.Sequence + 1, End, NewestSegmentNumber);
-                    _mark.WriteSlot(_disk, effects);
+                case Step.NameNewestSegment when _mark.Sequence == 0 || _mark.Segment < NewestSegmentNumber:
+                    _mark = _mark.Advance(End, NewestSegmentNumber, _disk, effects);
                     break;
                 case Step.Drop:
                     DropLeftovers(effects);
@@ -180,8 +177,8 @@ internal sealed partial class Recovery
             _disk.Drop(effects, new(DiskFileKind.Journal, number));
         var segments = new List<SegmentSpan>();
         foreach (var segment in _journal!.Segments)
-            if (!_snapshotIsLost && _journal.Counts(segment))
-                segments.Add(new(segment.Number, segment.Before, segment.Length));
+            if (!_snapshotIsLost && (_journal.Counts(segment) || segment.IsUnreadable))
+                segments.Add(new(segment.Number, _journal.PositionBefore(segment), segment.Length));
             else
                 _disk.Drop(effects, new(DiskFileKind.Journal, segment.Number));
         if (_emptySegment is { } empty)

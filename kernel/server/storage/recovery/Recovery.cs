@@ -5,7 +5,7 @@ internal enum RecoveryResult : byte
 {
     /// <summary>Recovery has not ended.</summary>
     Reading,
-    /// <summary>The folder is new, or its bootstrap was interrupted before any member could rely on it.</summary>
+    /// <summary>The folder is new, or its first start was interrupted before any member could rely on it. It now has a tail mark.</summary>
     Empty,
     /// <summary>The member has its whole state.</summary>
     Recovered,
@@ -35,7 +35,7 @@ internal sealed record RecoveredFolder(
 /// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. The
 /// superblock, the tail mark and the newest segment are therefore flushed before anything relies on them. Older segments were flushed
 /// before the next one began. Files are deleted only after the conclusion: unused segments, incomplete snapshots, and what an installed
-/// snapshot has replaced. A refusal changes nothing. A read that fails is not corruption, and always a refusal.
+/// snapshot has replaced. A refusal changes nothing. A read that fails is not corruption, but a refusal if the data is needed.
 /// <para>
 /// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
 /// folder is set aside (docs/design/storage.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other
@@ -51,6 +51,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         Superblock,
         Manifest,
         TailMark,
+        FirstMark,
         FlushSlots,
         SegmentHeaders,
         Snapshot,
@@ -121,19 +122,30 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     {
         if (Result != RecoveryResult.Reading)
             return;
-        if (_step is Step.FlushSlots or Step.FlushNewestSegment or >= Step.WriteManifest)
+        if (_step is Step.FirstMark or Step.FlushSlots or Step.FlushNewestSegment or >= Step.WriteManifest)
             ChangeCompleted(ticket, outcome, effects);
         else if (outcome == DiskOutcome.Done)
             ReadCompleted(ticket, bytes, effects);
         else   // only listed files are read, so even a missing one may be intact
-            Refuse(DescribeFailedRead());
+            ReadFailed(effects);
     }
 
-    private string DescribeFailedRead()
+    private void ReadFailed(Effects effects)
     {
-        var text = RecoveryText.Unreadable(_step == Step.List ? "The data directory" : DiskRequests.NameOf(_file), _scan.ReadOffset);
-        var isDispensable = _step == Step.Journal && !_snapshotIsLost && _journal!.IsInSnapshot(_segment!);
-        return isDispensable ? $"{text} {RecoveryText.SegmentNotNeeded}" : text;
+        if (_step == Step.SegmentHeaders)
+        {
+            // Only the later headers and the snapshot show whether this segment is needed.
+            var (number, length) = _journals[_reading++];
+            _journal!.AddUnreadable(number, length);
+            ReadNextSegmentHeader(effects);
+        }
+        else if (_step == Step.Journal && _journal!.IsInSnapshot(_segment!))
+        {
+            _notes.Add(RecoveryText.OldSegmentUnreadable(_segment!.Number));
+            NextSegment(effects);
+        }
+        else
+            Refuse(RecoveryText.Unreadable(_step == Step.List ? "The data directory" : DiskRequests.NameOf(_file), _scan.ReadOffset));
     }
 
     private void ChangeCompleted(DiskTicket ticket, DiskOutcome outcome, Effects effects)
@@ -147,7 +159,9 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
 
     private void ContinueAfterChanges(Effects effects)
     {
-        if (_step == Step.FlushSlots)
+        if (_step == Step.FirstMark)
+            Result = RecoveryResult.Empty;
+        else if (_step == Step.FlushSlots)
             ReadNextSegmentHeader(effects);
         else if (_step == Step.FlushNewestSegment)
             OpenSegment(effects);
@@ -221,13 +235,9 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         _snapshots.Sort(static (a, b) => a.Number.CompareTo(b.Number));
         if (_hasSuperblock)
             Read(Step.Superblock, new(DiskFileKind.Superblock, 0), 2 * SuperblockImage.SlotBytes, effects);
-        else if (HoldsOnlyTheSuperblock)
-            Result = RecoveryResult.Empty;
         else
-            Refuse(RecoveryText.SuperblockMissing);
+            BeginTailMark(effects);
     }
-
-    private bool HoldsOnlyTheSuperblock => !_hasTailMark && _journals.Count == 0 && _snapshots.Count == 0;
 
     private void ReadSuperblock(ReadOnlySpan<byte> file, Effects effects)
     {
@@ -244,8 +254,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         if (_image is null)
         {
             // The second slot is written only after the first is durable, and nothing relies on a generation before both are.
-            if (b == BlockCondition.Blank && HoldsOnlyTheSuperblock)
-                Result = RecoveryResult.Empty;
+            if (b == BlockCondition.Blank)
+                BeginTailMark(effects);
             else
                 Refuse(RecoveryText.SuperblockLost);
             return;
@@ -273,7 +283,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         if (_hasTailMark)
             Read(Step.TailMark, TailMark.File, TailMarkState.FileBytes, effects);
         else
-            FlushSlots(effects);
+            EndTailMark(effects);
     }
 
     private void ReadTailMark(ReadOnlySpan<byte> file, Effects effects)
@@ -289,7 +299,27 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         _mark = first.Sequence > second.Sequence ? first : second;
         if (_mark.Sequence > 0 && (a == BlockCondition.Damaged || b == BlockCondition.Damaged))
             _notes.Add(RecoveryText.TailMarkSlotCorrupt);
-        FlushSlots(effects);
+        EndTailMark(effects);
+    }
+
+    private void EndTailMark(Effects effects)
+    {
+        if (_image is not null)
+            FlushSlots(effects);
+        else if (IsUnused)
+            WriteFirstMark(effects);
+        else
+            Refuse(_hasSuperblock ? RecoveryText.SuperblockLost : RecoveryText.SuperblockMissing);
+    }
+
+    /// <summary>Whether there is no more than an interrupted first start leaves behind.</summary>
+    private bool IsUnused => _journals.Count == 0 && _snapshots.Count == 0 && _mark.Sequence <= TailMarkState.First.Sequence;
+
+    private void WriteFirstMark(Effects effects)
+    {
+        _step = Step.FirstMark;
+        _mark = default(TailMarkState).Advance(LogPosition.Start, segment: 0, _disk, effects);
+        Invariant.Holds(_mark == TailMarkState.First);
     }
 
     // Otherwise a power failure could tear the slot that was read, together with the other one, which is overwritten next.
@@ -397,8 +427,11 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         if (!_snapshotIsLost)
             SetAside.Applied(from);
         var delivers = !_snapshotIsLost || IsSalvaged;
-        _journal!.Begin(from, _image!.State.Snapshot.Position, _image.State.FirstSegment, _mark, delivers);
-        NextSegment(effects);
+        _journal!.Begin(from, _image!.State, _mark, delivers);
+        if (_journal.FindNeededButUnreadable() is { } segment)
+            Refuse(RecoveryText.Unreadable(DiskRequests.NameOf(new(DiskFileKind.Journal, segment.Number)), offset: 0));
+        else
+            NextSegment(effects);
     }
 
     private void NextSegment(Effects effects)

@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>A single fault of a flushed file.</summary>
+/// <summary>A single fault of a flushed file, or the loss of the tail mark together with segments.</summary>
 /// <param name="Name">The file.</param>
 /// <param name="Result">What remains of it; null if it is deleted.</param>
 /// <param name="Offset">Where the fault begins.</param>
@@ -11,6 +11,9 @@ namespace Quorate.Tests.Storage;
 internal sealed record Corruption(DiskFile Name, FileImage? Result, int Offset, string How)
 {
     private const byte Garbage = 0x55;
+
+    /// <summary>The segments that are deleted together with the tail mark.</summary>
+    public DiskFile[] LostSegments { get; init; } = [];
 
     /// <summary>Whether a segment is deleted, or truncated within its preamble.</summary>
     public bool LosesSegment => Name.Kind == DiskFileKind.Journal && Result is not { Bytes.Length: >= SegmentHeader.RecordsAt };
@@ -43,6 +46,17 @@ internal sealed record Corruption(DiskFile Name, FileImage? Result, int Offset, 
             yield return Overwrite(file, offset, FileImage.SectorBytes, 0, "a sector of zeros");
             yield return Overwrite(file, lastUsed, 1, (byte)(file.Bytes[lastUsed] ^ 1), "a flipped bit");
         }
+    }
+
+    /// <summary>Returns the losses of the tail mark together with the newest segment, the two newest, and so on up to all.</summary>
+    public static IEnumerable<Corruption> LossesOfEnd(DiskImage disk)
+    {
+        DiskFile[] segments =
+        [
+            .. from file in disk.Files where file.Name.Kind == DiskFileKind.Journal orderby file.Name.Number descending select file.Name,
+        ];
+        return Enumerable.Range(1, segments.Length).Select(count =>
+            new Corruption(TailMark.File, Result: null, 0, $"deleted with {count} segments") { LostSegments = segments[..count] });
     }
 
     public override string ToString() => $"{DiskRequests.NameOf(Name)}, offset {Offset}: {How}";

@@ -14,6 +14,12 @@ public class ExhaustiveRecoveryTests(ITestOutputHelper output)
     public void Three_steps_and_a_crash_of_a_single_server() =>
         Search(new(Depth: 3, Crashes: 1) { IsSingleServer = true, Steps = StepsOfSingleServer });
 
+    [Theory]
+    [InlineData(StorageOrigin.Empty, false), InlineData(StorageOrigin.Empty, true)]
+    [InlineData(StorageOrigin.Imported, false), InlineData(StorageOrigin.Imported, true)]
+    internal void Crashes_during_the_first_starts(StorageOrigin origin, bool isSingleServer) =>
+        Search(new(Depth: 1, Crashes: 2) { Origin = origin, IsSingleServer = isSingleServer, Steps = [AppendOne] });
+
     [Fact]
     public void Steps_that_overtake_a_flush() =>
         Search(new(Depth: 3, Crashes: 1) { Prefix = [AppendTwo, AppendOne], Steps = [BeginAppend, ReplaceOne, ReplaceTwoByOne, Install] });

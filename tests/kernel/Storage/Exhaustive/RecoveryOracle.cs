@@ -20,12 +20,15 @@ internal sealed class RecoveryOracle(bool isSingleServer)
         var recovery = Recover(state.Disk, sink);
         if (corruption is { Name.Kind: DiskFileKind.Superblock, Result: null })
         {
-            Assert.True(recovery.Result == RecoveryResult.Refused || state.Disk.Files.Count == 0, "A member starts without its votes.");
+            Assert.True(recovery.Result == RecoveryResult.Refused || IsAsNew(state.Disk), "A member starts without its votes.");
             return false;
         }
+        if (recovery.Result == RecoveryResult.Empty && !owed.HasStarted)
+            return true;
         var isReported = recovery.Result != RecoveryResult.Recovered;
         Assert.False(isReported && !owed.WasCorrupted, "Crashes alone are reported as corruption.");
         Assert.False(isReported && !owed.MayReport, "Corruption is reported after a clean start or a repair.");
+        Assert.False(!isReported && owed.HasStarted && corruption is { LosesTailMark: true }, "The tail mark is lost silently.");
         if (recovery.Folder is not { } folder)
         {
             Assert.True(recovery.Result == RecoveryResult.Refused, "The directory is taken for a new one.");
@@ -55,6 +58,10 @@ internal sealed class RecoveryOracle(bool isSingleServer)
         CheckOfflineHistory(state.Disk, log);
         return true;
     }
+
+    /// <summary>Returns whether a directory has nothing but what a first start writes before its superblock.</summary>
+    private static bool IsAsNew(DiskImage disk) => disk.Files.All(static file =>
+        file.Name == TailMark.File && DataFolderReport.TailMark(file.Bytes).All(static slot => slot.Segment == 0));
 
     private static bool IsOfTornSlot(string note) => note == RecoveryText.SlotRepaired(0) || note == RecoveryText.SlotRepaired(1);
 

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Storage;
+
 namespace Quorate.Tests.Storage;
 
 /// <summary>What Raft and the checkpointer ask of a member's storage. Unless noted, a step ends when the disk is idle.</summary>
@@ -25,6 +27,16 @@ internal enum StorageStep
     InstallOtherHistory,
 }
 
+/// <summary>The data directory with which a history begins.</summary>
+internal enum StorageOrigin
+{
+    /// <summary>A member has completed its first start.</summary>
+    Started,
+    Empty,
+    /// <summary>A tool has written a superblock that counts no start.</summary>
+    Imported,
+}
+
 /// <summary>The bounds of a search.</summary>
 /// <param name="Depth">The maximum number of steps in a history, after the prefix.</param>
 /// <param name="Crashes">The maximum number of crashes in a history.</param>
@@ -35,11 +47,21 @@ internal sealed record SearchScope(int Depth, int Crashes)
     /// <summary>The steps with which every history begins.</summary>
     public StorageStep[] Prefix { get; init; } = [];
 
-    /// <summary>Whether one file is also corrupted, after any one of the crashes.</summary>
+    /// <summary>Whether a <see cref="Corruption"/> also happens, after any one of the crashes.</summary>
     public bool Corrupts { get; init; } = true;
+
+    public StorageOrigin Origin { get; init; }
 
     public bool IsSingleServer { get; init; }
 
     /// <summary>The size of the membership. A large one spreads each superblock slot over several sectors, so that it can tear.</summary>
     public int MembershipBytes { get; init; }
+
+    public SuperblockState FirstSuperblock => new()
+    {
+        Ensemble = 7,
+        DiskId = StorageHarness.DiskId,
+        Starts = 1,
+        Membership = [.. Enumerable.Range(1, MembershipBytes).Select(static value => (byte)value)],
+    };
 }

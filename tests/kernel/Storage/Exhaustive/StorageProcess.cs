@@ -32,23 +32,26 @@ internal sealed class StorageProcess
     private bool _mayWriteJournal;
 
     /// <summary>Starts on a directory that recovery accepts.</summary>
-    public StorageProcess(StorageState state, bool isSingleServer, Effects effects)
+    public StorageProcess(StorageState state, SearchScope scope, Effects effects)
     {
         (_disk, _cluster, _owed, _events) = state.After("start", state.Disk);
         _effects = effects;
-        _recovery = new(_tickets, new ModelSink(isSingleServer));
+        _recovery = new(_tickets, new ModelSink(scope.IsSingleServer));
         _recovery.Begin(_effects);
         Settle();
-        var folder = _recovery.Folder!;
-        _superblock = new(_tickets, folder.Superblock);
-        _journal = new(SegmentBytes, _tickets, StorageHarness.DiskId, folder.Journal);
-        _snapshots = new(_tickets, folder.Snapshots, folder.NextSnapshot);
-        _log = ModelLog.Of(folder.Last.Chain);
-        if (isSingleServer)
+        var folder = _recovery.Folder;
+        _superblock = new(_tickets, folder?.Superblock);
+        _journal = new(SegmentBytes, _tickets, StorageHarness.DiskId, folder?.Journal ?? JournalStart.Empty);
+        _snapshots = new(_tickets, folder?.Snapshots ?? [], folder?.NextSnapshot ?? 1);
+        _log = ModelLog.Of(_journal.Flushed.Chain);
+        if (scope.IsSingleServer)
             _cluster = _cluster with { Term = _cluster.Term + 1, Leader = _log };
-        // Otherwise this write would only count the start, and keep equal states apart.
-        if (_owed.WasCorrupted || state.Disk.Files.Any(static file => file is { Name.Kind: DiskFileKind.Superblock, IsFlushed: false }))
+        var wasWritingSuperblock = state.Disk.Files.Any(static file => file is { Name.Kind: DiskFileKind.Superblock, IsFlushed: false });
+        if (_superblock.State.Starts == 0)
+            WriteSuperblock(scope.FirstSuperblock);
+        else if (_owed.WasCorrupted || wasWritingSuperblock)   // otherwise it would only count the start, and keep equal states apart
             WriteSuperblock(_superblock.State);
+        _owed = _owed with { HasStarted = true };
         _mayWriteJournal = true;
         Settle();
         Acknowledge(_log.CommonPrefix(_cluster.Leader));   // in the answer to the next heartbeat

@@ -16,15 +16,14 @@ internal sealed class StorageSearch(SearchScope scope)
     /// <summary>Throws at the first broken promise, with its history. Returns the number of recoveries that were checked.</summary>
     public long Run()
     {
-        var start = new StorageState(NewDirectory(), new(1, ModelLog.Empty, ModelLog.Empty), new(ModelLog.Empty, ModelLog.Empty), []);
-        Explore(start, scope.Prefix, scope.Depth, scope.Crashes);
+        Explore(FirstState(), scope.Prefix, scope.Depth, scope.Crashes);
         return _oracle.Recoveries;
     }
 
     // The components cannot be copied, so each history is replayed from the last start.
     private void Explore(StorageState start, StorageStep[] steps, int depth, int crashes)
     {
-        var process = new StorageProcess(start, scope.IsSingleServer, _effects);
+        var process = new StorageProcess(start, scope, _effects);
         if (!steps.All(process.TryTake))
             return;
         foreach (var crashed in process.CrashPoints.SelectMany(Crashes))
@@ -50,7 +49,8 @@ internal sealed class StorageSearch(SearchScope scope)
         Restart(crashed, corruption: null, depth, crashes);
         if (!scope.Corrupts || crashed.Owed.WasCorrupted || !crashed.Disk.IsFlushed)
             return;
-        foreach (var corruption in crashed.Disk.Files.SelectMany(static file => file.Corruptions))
+        var singleFaults = crashed.Disk.Files.SelectMany(static file => file.Corruptions);
+        foreach (var corruption in singleFaults.Concat(Corruption.LossesOfEnd(crashed.Disk)))
             Restart(Corrupt(crashed, corruption), corruption, depth, crashes);
     }
 
@@ -86,18 +86,29 @@ internal sealed class StorageSearch(SearchScope scope)
         var losesNewestSegment = corruption.LosesSegment && !state.Disk.Files.Any(HasLaterRecords);
         var hidesEnd = losesNewestSegment || corruption.LosesTailMark;
         var owed = state.Owed with { WasCorrupted = true, MayReport = true, MayNotKnowEnd = hidesEnd };
-        return state.After(corruption, state.Disk.With(corruption.Name, corruption.Result)) with { Owed = owed };
+        var remains = corruption.LostSegments.Aggregate(state.Disk, static (disk, segment) => disk.With(segment, null));
+        return state.After(corruption, remains.With(corruption.Name, corruption.Result)) with { Owed = owed };
 
         bool HasLaterRecords(FileImage file) =>
             file.Name.Kind == DiskFileKind.Journal && file.Name.Number > corruption.Name.Number
             && file.Bytes.Length > SegmentHeader.RecordsAt;
     }
 
-    private DiskImage NewDirectory()
+    private StorageState FirstState()
     {
-        byte[] membership = [.. Enumerable.Range(1, scope.MembershipBytes).Select(static value => (byte)value)];
+        var empty = new StorageState(new([]), new(1, ModelLog.Empty, ModelLog.Empty), new(ModelLog.Empty, ModelLog.Empty), []);
+        return scope.Origin switch
+        {
+            StorageOrigin.Empty => empty,
+            StorageOrigin.Imported => empty with { Disk = new([SuperblockFile(scope.FirstSuperblock with { Starts = 0 })]) },
+            _ => new StorageProcess(empty, scope, _effects).CrashPoints.Last() with { Events = [] },
+        };
+    }
+
+    private static FileImage SuperblockFile(SuperblockState state)
+    {
         var slot = new byte[SuperblockImage.SlotBytes];
-        new SuperblockImage(0, 1, new() { Ensemble = 7, DiskId = StorageHarness.DiskId, Starts = 1, Membership = membership }).Write(slot);
-        return new([FileImage.Flushed(new(DiskFileKind.Superblock, 0), [.. slot, .. slot])]);
+        new SuperblockImage(0, 1, state).Write(slot);
+        return FileImage.Flushed(new(DiskFileKind.Superblock, 0), [.. slot, .. slot]);
     }
 }

@@ -13,6 +13,9 @@ internal readonly record struct ClusterModel(uint Term, ModelLog Leader, ModelLo
 /// <param name="Marked">Those of them that were followed by another flushed batch, or by an idle period.</param>
 internal readonly record struct Obligations(ModelLog Acknowledged, ModelLog Marked)
 {
+    /// <summary>Whether the member has completed its first start, and so may have voted.</summary>
+    public bool HasStarted { get; init; }
+
     /// <summary>Whether a file was corrupted at any time.</summary>
     public bool WasCorrupted { get; init; }
 

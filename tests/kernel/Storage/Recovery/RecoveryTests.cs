@@ -13,7 +13,8 @@ public class RecoveryTests
     {
         var folder = new StorageHarness();
         Assert.Equal(RecoveryResult.Empty, folder.Recover());
-        Assert.Empty(folder.Disk.Files);
+        Assert.Equal([(DiskFileKind.TailMark, 0)], folder.Disk.Files);
+        Assert.Equal(RecoveryResult.Empty, folder.Recover());
     }
 
     [Fact]
@@ -199,27 +200,30 @@ public class RecoveryTests
     public void A_torn_mark_leaves_the_previous_one()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest().Append(1, "b").Rest();
-        folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);   // the third mark is in the second slot
+        folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);   // the fifth mark is in the second slot
         Assert.Equal(["a", "b"], folder.Restarted().Bodies);
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + JournalRecord.HeaderBytes] ^= 1;
         Assert.Equal(RecoveryResult.Refused, new StorageHarness(folder.Disk).Recover());
     }
 
     [Fact]
-    public void Without_a_readable_mark_a_clean_tail_is_accepted_and_a_torn_one_refused()
+    public void A_single_server_without_a_readable_mark_refuses_to_start()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest().Append(1, "b").Rest();
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);
-        var damaged = folder.Disk.Copy();
-        Assert.Contains("The tail mark is missing or corrupt", Assert.Single(folder.Restarted().Recovery.Folder!.Notes));
+        AssertRefused();
+        folder.Disk.Remove(DiskFileKind.TailMark);
+        AssertRefused();
+        folder.Disk.Remove(DiskFileKind.Journal, 1);
+        AssertRefused();
 
-        damaged[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
-        var next = new StorageHarness(damaged);
-        Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("unknown whether that write was acknowledged", next.Recovery.Refusal);
-        damaged.Remove(DiskFileKind.TailMark);
-        Assert.Equal(RecoveryResult.Refused, new StorageHarness(damaged).Recover());
+        void AssertRefused()
+        {
+            var next = new StorageHarness(folder.Disk);
+            Assert.Equal(RecoveryResult.Refused, next.Recover());
+            Assert.StartsWith(RecoveryText.TailMarkLost, next.Recovery.Refusal);
+        }
     }
 
     [Fact]
@@ -293,9 +297,10 @@ public class RecoveryTests
     }
 
     [Theory]
-    [InlineData(1, 1, 2), InlineData(1, 2, 3), InlineData(2, 0, 4), InlineData(2, 1, 5)]
-    public void A_corrupt_record_that_the_snapshot_includes_is_logged(ulong segment, int record, int entry)
+    [InlineData(0, 4), InlineData(1, 5)]
+    public void A_corrupt_record_that_the_snapshot_includes_is_logged_if_its_segment_is_needed(int record, int entry)
     {
+        const ulong segment = 2;
         var folder = StorageHarness.Founded(SegmentHeader.RecordsAt + 3 * OneRecord).FlushEach(1, "a");
         folder.TakeSnapshot(2, "a");
         folder.FlushEach(1, "b", "c", "d", "e").TakeSnapshot(2, "abcde");
@@ -334,14 +339,14 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void Entries_before_the_snapshot_are_offered_only_if_their_segments_lead_to_it()
+    public void A_start_neither_reads_nor_offers_the_records_of_segments_that_the_snapshot_includes()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a");
-        folder.TakeSnapshot(2, "a");
-        folder.FlushEach(1, "b", "c", "d").TakeSnapshot(2, "abcd");
-        Assert.True(folder.Restarted().Journal.Holds(new(2)));
-        folder.Disk.Remove(DiskFileKind.Journal, 3);   // it might have superseded entry 2
-        Assert.False(folder.Restarted().Journal.Holds(new(2)));
+        var folder = WithTwoSnapshots();
+        folder.Disk.OutcomeOf = effect => IsRead(effect, segment: 2, SegmentHeader.RecordsAt) ? DiskOutcome.Failed : DiskOutcome.Done;
+        var next = folder.Restarted();
+        Assert.Equal(["c", "d"], next.Bodies);
+        Assert.Empty(next.Recovery.Folder!.Notes);
+        Assert.False(next.Journal.Holds(new(2)));
     }
 
     [Fact]
@@ -354,20 +359,37 @@ public class RecoveryTests
         Assert.Equal(RecoveryResult.Refused, new StorageHarness(folder.Disk).Recover());
     }
 
-    [Theory, InlineData(2, true), InlineData(3, false)]
-    public void An_unreadable_segment_may_be_moved_away_only_if_the_snapshot_includes_it(ulong segment, bool isIncluded)
+    [Theory]
+    [InlineData(3, 0), InlineData(3, SegmentHeader.RecordsAt), InlineData(4, 0), InlineData(4, SegmentHeader.RecordsAt)]
+    public void An_unreadable_segment_with_entries_after_the_snapshot_stops_the_start(ulong segment, long offset)
     {
-        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a");
-        folder.TakeSnapshot(2, "a");
-        folder.FlushEach(1, "b").TakeSnapshot(2, "ab");
-        folder.FlushEach(1, "c", "d");
-        var records = new DiskPlace(new(DiskFileKind.Journal, segment), SegmentHeader.RecordsAt, OneRecord);
-        folder.Disk.OutcomeOf = effect => effect.Place == records ? DiskOutcome.Failed : DiskOutcome.Done;
-        var next = new StorageHarness(folder.Disk);
+        var disk = WithTwoSnapshots().Disk;
+        var before = disk.Contents();
+        disk.OutcomeOf = effect => IsRead(effect, segment, offset) ? DiskOutcome.Failed : DiskOutcome.Done;
+        var next = new StorageHarness(disk) { IsAlone = false };
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Equal(isIncluded, next.Recovery.Refusal!.EndsWith(RecoveryText.SegmentNotNeeded, StringComparison.Ordinal));
-        folder.Disk.Remove(DiskFileKind.Journal, segment);
-        Assert.Equal(isIncluded, next.Recover() == RecoveryResult.Recovered);
+        Assert.StartsWith($"journal segment {segment} could not be read", next.Recovery.Refusal);
+        Assert.Equal(before, disk.Contents());
+    }
+
+    [Fact]
+    public void An_old_segment_with_an_unreadable_header_is_kept_for_the_older_snapshot()
+    {
+        var folder = WithTwoSnapshots();
+        folder.Disk.OutcomeOf = static effect => IsRead(effect, segment: 2, offset: 0) ? DiskOutcome.Failed : DiskOutcome.Done;
+        var next = folder.Restarted();
+        Assert.Equal(["c", "d"], next.Bodies);
+        Assert.Equal([RecoveryText.OldSegmentUnreadable(2)], next.Recovery.Folder!.Notes);
+
+        var fallback = new StorageHarness(folder.Disk.Copy());
+        fallback.Disk.Flip(DiskFileKind.Snapshot, 2, 0);
+        fallback.Disk.OutcomeOf = folder.Disk.OutcomeOf;
+        Assert.Equal(RecoveryResult.Refused, fallback.Recover());
+        fallback.Disk.OutcomeOf = static _ => DiskOutcome.Done;
+        Assert.Equal(["b", "c", "d"], fallback.Restarted().Bodies);
+
+        next.TakeSnapshot(2, "abcd");
+        Assert.False(folder.Disk.Has(DiskFileKind.Journal, 2));
     }
 
     [Fact]
@@ -376,4 +398,17 @@ public class RecoveryTests
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Settle();
         Assert.Equal(new(2), folder.Restarted().Recovery.Folder!.Commit);
     }
+
+    /// <summary>Creates entries a to d in segments 1 to 4, and snapshots after a and after b.</summary>
+    private static StorageHarness WithTwoSnapshots()
+    {
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a");
+        folder.TakeSnapshot(2, "a");
+        folder.FlushEach(1, "b").TakeSnapshot(2, "ab");
+        return folder.FlushEach(1, "c", "d");
+    }
+
+    private static bool IsRead(in Effect effect, ulong segment, long offset) =>
+        effect.Kind == EffectKind.DiskRead && effect.Place.File == new DiskFile(DiskFileKind.Journal, segment)
+        && effect.Place.Offset == offset;
 }

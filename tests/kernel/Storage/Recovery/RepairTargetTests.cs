@@ -159,8 +159,9 @@ public class RepairTargetTests
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);
         var torn = folder.Disk.Copy();
-        var clean = Started(folder, RecoveryResult.Recovered);
-        Assert.True(Of(clean).IsNone);
+        var clean = Started(folder, RecoveryResult.Damaged);
+        Assert.Equal(RepairTarget.Unknown, Of(clean));
+        Assert.Equal(11, clean.Bodies.Length);
         torn[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + 10 * OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(torn) { IsAlone = false };
         Assert.Equal(RecoveryResult.Damaged, next.Recover());

@@ -42,14 +42,14 @@ public class SetAsideTests
 
     [Theory]
     [InlineData(DiskOutcome.Failed), InlineData(DiskOutcome.Missing)]
-    public void Any_read_that_fails_ends_the_start_and_changes_nothing(DiskOutcome outcome)
+    public void Any_needed_read_that_fails_ends_the_start_and_changes_nothing(DiskOutcome outcome)
     {
         var folder = Started(WithDamagedSnapshot(), RecoveryResult.Damaged).Append(4, "a", "b").Rest();
         folder.TakeSnapshot(1, "state of two");
         folder.Append(4, "c").Rest();
         var (before, failing, reads) = (folder.Disk.Contents(), 0, 0);
-        folder.Disk.OutcomeOf = request =>
-            request.Kind is EffectKind.DiskRead or EffectKind.DiskList && ++reads == failing ? outcome : DiskOutcome.Done;
+        var inSnapshot = new DiskFile(DiskFileKind.Journal, folder.Journal.Segments[0].Number);
+        folder.Disk.OutcomeOf = request => IsNeededRead(request) && ++reads == failing ? outcome : DiskOutcome.Done;
         Started(folder, RecoveryResult.Recovered);
         for (failing = reads; failing > 0; failing--)
         {
@@ -57,6 +57,8 @@ public class SetAsideTests
             Assert.Contains("could not be read", Started(folder, RecoveryResult.Refused).Recovery.Refusal);
             Assert.Equal(before, folder.Disk.Contents());
         }
+
+        bool IsNeededRead(Effect request) => request.Kind is EffectKind.DiskRead or EffectKind.DiskList && request.Place.File != inSnapshot;
     }
 
     [Fact]

@@ -43,6 +43,37 @@ public sealed class DamagedFolderTests
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task A_majority_without_tail_marks_continues_as_after_a_lost_majority()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        var newest = await trio.Leader(cancel);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--server", newest.Endpoint)).Code);
+        foreach (var member in trio.Members)
+        {
+            await member.Kill();
+            File.Delete(Path.Combine(member.Data, "tailmark"));
+        }
+        newest.Launch();
+        await trio.Logs("it does not vote", [newest], cancel);
+        await newest.Kill();
+
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", newest.Config, "--to", folder["backup"])).Code);
+        foreach (var member in trio.Members)
+        {
+            Directory.Move(member.Data, member.Data + "-old");
+            Directory.CreateDirectory(member.Data);
+            File.Copy(Path.Combine(member.Data + "-old", "myid"), Path.Combine(member.Data, "myid"));
+        }
+        string[] restore = ["restore", folder["backup"], "--to", newest.Data, "--unconfirmed", "--no-wait"];
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, restore)).Code);
+        await trio.Start(cancel);
+        Assert.Equal("yes", (await QuorateProcess.Run(cancel, "get", "/kept", "--server", trio.Others(newest)[0].Endpoint)).Output);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task A_single_server_without_its_newest_segment_continues_only_from_a_backup_of_the_rest()
     {
         var cancel = TestContext.Current.CancellationToken;
@@ -73,20 +104,28 @@ public sealed class DamagedFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_server_without_its_journal_and_its_tail_mark_warns_and_cannot_be_backed_up()
+    public async Task A_server_without_its_journal_and_its_tail_mark_continues_only_from_a_restored_backup()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         await server.Start(cancel);
-        await JournalFiles.Created(server.Data);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--server", server.Endpoint)).Code);
         Assert.Equal(0, await server.Terminate(cancel));   // writes a snapshot
         foreach (var file in Directory.GetFiles(server.Data, "journal-*").Append(Path.Combine(server.Data, "tailmark")))
             File.Delete(file);
+        Assert.Contains("The tail mark is missing", (await QuorateProcess.Run(cancel, "serve", server.Config)).Errors);
+
         using var folder = new TempFolder();
-        var backup = await QuorateProcess.Run(cancel, "snapshot", server.Data, "--dataLogDir", server.Data, "--to", folder["backup"]);
-        Assert.Contains("neither a journal nor a tail mark", backup.Errors, StringComparison.Ordinal);
+        string[] snapshot = ["snapshot", server.Data, "--to", folder["backup"]];
+        Assert.Contains("If the journal is permanently lost", (await QuorateProcess.Run(cancel, snapshot)).Errors);
+        var backup = await QuorateProcess.Run(cancel, [.. snapshot, "--dataLogDir", server.Data]);
+        Assert.Contains("is missing acknowledged writes", backup.Errors, StringComparison.Ordinal);
+        string[] restore = ["restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait"];
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, restore)).Code);
+        server.Configure("dataDir", folder["new"]);
         await server.Start(cancel);
-        Assert.True(await server.Prints("neither a journal nor a tail mark", TimeSpan.FromMinutes(1), cancel), server.Output);
+        Assert.Equal("yes", (await QuorateProcess.Run(cancel, "get", "/kept", "--server", server.Endpoint)).Output);
+        await server.Kill();
     }
 
     [Fact(Timeout = 300_000)]

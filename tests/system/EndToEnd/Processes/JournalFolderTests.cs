@@ -67,7 +67,7 @@ public sealed class JournalFolderTests
         await using var server = new QuorateProcess(new Dictionary<string, string> { ["dataLogDir"] = logs });
         await Write(server, "/a");
         await server.Kill();
-        File.Delete(Path.Combine(logs, "tailmark"));   // a server that is killed early has not written it yet
+        File.Delete(Path.Combine(logs, "tailmark"));   // the segments alone must show what the directory is
         string[][] commands =
         [
             ["inspect", logs], ["snapshot", logs, "--to", folder["backup"]], ["export", logs, "--to", folder["export"]],
