@@ -9,7 +9,7 @@ internal enum HandshakeRecordKind : byte
     Proof = 2,
     /// <summary>The link is refused; the fault says why.</summary>
     Refusal = 3,
-    /// <summary>The initiator's TLS handshake follows, and all further records are sent inside TLS.</summary>
+    /// <summary>The payload is a proof that covers no certificates. Once both sides have sent one, TLS starts.</summary>
     StartTls = 4,
 }
 
@@ -62,7 +62,8 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
     public static byte[] Hello(LocalPeer self, ServerId to, ReadOnlySpan<byte> nonce) =>
         Write(HandshakeRecordKind.Hello, PeerFault.None, self, to, nonce);
 
-    public static byte[] StartTls(LocalPeer self, ServerId to) => Write(HandshakeRecordKind.StartTls, PeerFault.None, self, to, []);
+    public static byte[] StartTls(LocalPeer self, ServerId to, ReadOnlySpan<byte> proof) =>
+        Write(HandshakeRecordKind.StartTls, PeerFault.None, self, to, proof);
 
     public static byte[] Proof(LocalPeer self, ServerId to, ReadOnlySpan<byte> proof) =>
         Write(HandshakeRecordKind.Proof, PeerFault.None, self, to, proof);

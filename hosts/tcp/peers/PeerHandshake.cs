@@ -3,14 +3,18 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The handshake on a new connection between two members: their ids, and the proof that both know the secret.</summary>
 /// <remarks>
 /// <para>
-/// The initiator sends a hello, and the responder replies with its own. If both have a secret, and the connection has no TLS yet, the
-/// initiator starts <see cref="SecretTls"/>. So a probe costs no TLS handshake, and members with different settings can tell each other
-/// why they do not link. Then the initiator sends its proof, and the responder accepts by sending its own.
+/// The initiator sends a hello, and the responder replies with its own. If both have a secret, and the connection has no TLS yet, they
+/// start <see cref="SecretTls"/>. So a probe costs no TLS handshake, and members with different settings can tell each other why they do
+/// not link. Then the initiator sends its proof, and the responder accepts by sending its own.
+/// </para>
+/// <para>
+/// OpenSSL can take half a second to parse one crafted certificate. So each side also proves the secret before TLS starts, which keeps
+/// everyone but a relay between two members away from that parser.
 /// </para>
 /// <para>
 /// A proof is the HMAC-SHA256, under the secret, of the sender's role, both hellos with their fresh nonces, and the hashes of both TLS
 /// certificates. So it is valid only for this connection, this pair and this direction. A relay that terminates TLS must present a
-/// certificate of its own, and then the proofs do not match. A member with a secret neither sends nor accepts a proof outside TLS.
+/// certificate of its own, and then the proofs do not match. No proof from outside TLS links members with a secret.
 /// </para>
 /// <para>
 /// While the secret is being changed, the responder uses the one with which the initiator has proved itself. The initiator sends its proof
@@ -45,6 +49,10 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
 
     private static ReadOnlySpan<byte> ResponderRole => "called"u8;
 
+    private static ReadOnlySpan<byte> InitiatorRoleBeforeTls => "plain caller"u8;
+
+    private static ReadOnlySpan<byte> ResponderRoleBeforeTls => "plain called"u8;
+
     private PeerTlsTransport? Tls => Transport as PeerTlsTransport;
 
     private bool NeedsTls => _secrets.HasSecret && Tls is null;
@@ -53,13 +61,10 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
     public async Task<PeerFault> Initiate(ServerId expected)
     {
         var fault = await ExchangeHellos(expected);
+        if (fault == PeerFault.None && NeedsTls)
+            fault = await RequestTls();
         if (fault != PeerFault.None)
             return fault;
-        if (NeedsTls)
-        {
-            await Send(HandshakeRecord.StartTls(self, expected));
-            Transport = await startTls!();
-        }
         await Send(HandshakeRecord.Proof(self, expected, Prove(InitiatorRole)));
         fault = await Receive(HandshakeRecordKind.Proof);
         if (fault != PeerFault.None)
@@ -67,6 +72,18 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
         if (!IsProved(ResponderRole))
             return PeerFault.SecretMismatch;
         Tls?.EndHandshake();
+        return PeerFault.None;
+    }
+
+    private async Task<PeerFault> RequestTls()
+    {
+        await Send(HandshakeRecord.StartTls(self, Peer, Prove(InitiatorRoleBeforeTls)));
+        var fault = await Receive(HandshakeRecordKind.StartTls);
+        if (fault != PeerFault.None)
+            return fault;
+        if (!IsProved(ResponderRoleBeforeTls))
+            return PeerFault.SecretMismatch;
+        Transport = await startTls!();
         return PeerFault.None;
     }
 
@@ -119,20 +136,26 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
 
     private async Task<PeerFault> ReceiveInitiatorProof()
     {
-        PeerFault fault;
-        if (NeedsTls)
-        {
-            fault = await Receive(HandshakeRecordKind.StartTls);
-            if (fault != PeerFault.None)
-                return fault;
-            Transport = await startTls!();
-        }
-        fault = await Receive(HandshakeRecordKind.Proof);
+        var fault = NeedsTls ? await AcceptTls() : PeerFault.None;
+        if (fault == PeerFault.None)
+            fault = await Receive(HandshakeRecordKind.Proof);
         if (fault != PeerFault.None)
             return fault;
-        if (!TrySelectProvedSecret())
+        if (!TrySelectProvedSecret(InitiatorRole))
             return await Refuse(PeerFault.SecretMismatch);
         Tls?.EndHandshake();
+        return PeerFault.None;
+    }
+
+    private async Task<PeerFault> AcceptTls()
+    {
+        var fault = await Receive(HandshakeRecordKind.StartTls);
+        if (fault != PeerFault.None)
+            return fault;
+        if (!TrySelectProvedSecret(InitiatorRoleBeforeTls))
+            return await Refuse(PeerFault.SecretMismatch);
+        await Send(HandshakeRecord.StartTls(self, Peer, Prove(ResponderRoleBeforeTls)));
+        Transport = await startTls!();
         return PeerFault.None;
     }
 
@@ -185,12 +208,12 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
     private bool IsProved(ReadOnlySpan<byte> role) =>
         CryptographicOperations.FixedTimeEquals(Prove(role), new HandshakeRecord(_record).Payload);
 
-    private bool TrySelectProvedSecret()
+    private bool TrySelectProvedSecret(ReadOnlySpan<byte> role)
     {
         foreach (var secret in _secrets.Accepted)
         {
             _secret = secret;
-            if (IsProved(InitiatorRole))
+            if (IsProved(role))
                 return true;
         }
         return false;

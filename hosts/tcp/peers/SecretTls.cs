@@ -87,7 +87,7 @@ internal sealed class SecretTls
         return PemKeys.MakeUsable(request.CreateSelfSigned(DateTimeOffset.UnixEpoch, noExpiry));
     }
 
-    /// <summary>Anybody can complete this handshake, and the collector does not see the native memory of certificates.</summary>
+    /// <summary>A relay can complete this handshake, and the collector does not see the native memory of certificates.</summary>
     private static void DisposeElements(X509Chain? chain)
     {
         if (chain is null)

@@ -126,6 +126,7 @@ public sealed class PeerSecretTests : IDisposable
         await near.PassRecord(far);
         await far.PassRecord(near);
         await near.PassRecord(far);
+        await far.PassRecord(near);
         await Task.WhenAll(near.AcceptTls(_own), far.StartTls(_own));
 
         Assert.Equal(HandshakeRecordKind.Proof, KindOf(await near.PassRecord(far)));
@@ -174,6 +175,27 @@ public sealed class PeerSecretTests : IDisposable
         await caller.Send(HandshakeRecord.Proof(_asTwo, One, HandMadePeer.Prove(Secret, Initiator, hellos)));
         await one.Log.Has("the other side does not use Quorate's peer protocol", Cancel);
         AssertNoLink(one);
+    }
+
+    [Fact]
+    public async Task A_caller_without_the_secret_gets_no_TLS_handshake_and_no_proof()
+    {
+        using var caller = await HandMadePeer.Connect(Listening().Port);
+        var reply = await RequestTls(caller, await Greet(caller), "a guess");
+        Assert.Equal(PeerFault.SecretMismatch, FaultOf(reply));
+        Assert.Equal(new byte[HandshakeRecord.PayloadLength], new HandshakeRecord(reply).Payload.ToArray());
+        await Assert.ThrowsAnyAsync<IOException>(caller.ReceiveRecord);
+    }
+
+    [Fact]
+    public async Task A_responder_without_the_secret_gets_no_TLS_handshake()
+    {
+        var listener = Listener();
+        var two = Calling(listener);
+        using var responder = await HandMadePeer.Accept(listener);
+        await Respond(responder, "a guess");
+        await Assert.ThrowsAnyAsync<IOException>(responder.ReceiveRecord);
+        await two.Log.Has(Mismatch, Cancel);
     }
 
     [Fact]
@@ -248,9 +270,9 @@ public sealed class PeerSecretTests : IDisposable
         Assert.Equal(HandshakeRecordKind.Proof, KindOf(await ReplyTo(first, proof)));
 
         using var again = await HandMadePeer.Connect(one.Port);
-        await again.Send(hellos[..HandshakeRecord.Length]);
-        await again.ReceiveRecord();
-        await again.Send(HandshakeRecord.StartTls(_asTwo, One));
+        var hello = hellos[..HandshakeRecord.Length];
+        await again.Send(hello);
+        await RequestTls(again, [.. hello, .. await again.ReceiveRecord()]);
         await again.StartTls(_own);
         Assert.Equal(PeerFault.SecretMismatch, FaultOf(await ReplyTo(again, proof)));
     }
@@ -308,7 +330,7 @@ public sealed class PeerSecretTests : IDisposable
         await two.Log.Has(Refusal, Cancel);
     }
 
-    /// <summary>Anybody can complete the TLS handshake. The client hello has 25 KiB, and the TLS record with the proof 16 KiB.</summary>
+    /// <summary>A relay can complete the TLS handshake. The client hello has 25 KiB, and the TLS record with the proof 16 KiB.</summary>
     [Theory]
     [InlineData(0, "Connected to member 2"), InlineData(16_000, "the connection was closed during the handshake")]
     public async Task The_size_limit_of_a_handshake_lasts_until_the_proof(int bytesAfterProof, string outcome)
@@ -317,7 +339,7 @@ public sealed class PeerSecretTests : IDisposable
         var one = Listening();
         using var caller = await HandMadePeer.Connect(one.Port);
         var hellos = await Greet(caller);
-        await caller.Send(HandshakeRecord.StartTls(_asTwo, One));
+        await RequestTls(caller, hellos);
         await caller.StartTls(_own, [.. Enumerable.Repeat(new SslApplicationProtocol(new string('x', 255)), 100)]);
         var proof = HandMadePeer.Prove(Secret, Initiator, hellos, _own.TargetCertificate, caller.Presented);
         await caller.Send([.. HandshakeRecord.Proof(_asTwo, One, proof), .. new byte[bytesAfterProof]]);
@@ -385,10 +407,17 @@ public sealed class PeerSecretTests : IDisposable
         return [.. hello, .. await caller.ReceiveRecord()];
     }
 
+    /// <summary>Sends the proof that precedes TLS, and returns the reply.</summary>
+    private async Task<byte[]> RequestTls(HandMadePeer caller, byte[] hellos, string secret = Secret)
+    {
+        await caller.Send(HandshakeRecord.StartTls(_asTwo, One, HandMadePeer.Prove(secret, $"plain {Initiator}", hellos)));
+        return await caller.ReceiveRecord();
+    }
+
     private async Task<byte[]> GreetAndStartTls(HandMadePeer caller, SslStreamCertificateContext? own)
     {
         var hellos = await Greet(caller);
-        await caller.Send(HandshakeRecord.StartTls(_asTwo, One));
+        await RequestTls(caller, hellos);
         await caller.StartTls(own);
         return hellos;
     }
@@ -400,11 +429,13 @@ public sealed class PeerSecretTests : IDisposable
     }
 
     /// <summary>Responds as member 1, up to the start of TLS.</summary>
-    private async Task Respond(HandMadePeer responder)
+    private async Task Respond(HandMadePeer responder, string secret = Secret)
     {
-        await responder.ReceiveRecord();
-        await responder.Send(HandshakeRecord.Hello(_asOne, Two, Nonce()));
+        var hello = HandshakeRecord.Hello(_asOne, Two, Nonce());
+        byte[] hellos = [.. await responder.ReceiveRecord(), .. hello];
+        await responder.Send(hello);
         Assert.Equal(HandshakeRecordKind.StartTls, KindOf(await responder.ReceiveRecord()));
+        await responder.Send(HandshakeRecord.StartTls(_asOne, Two, HandMadePeer.Prove(secret, $"plain {Responder}", hellos)));
     }
 
     /// <summary>Starts a member 1 that only accepts connections.</summary>
