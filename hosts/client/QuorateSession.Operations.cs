@@ -147,9 +147,9 @@ public sealed partial class QuorateSession
     /// Adds an identity to this session only. For the digest scheme, the credential is <c>user:password</c>. The session resends the
     /// credential each time it reconnects.
     /// </summary>
-    /// <remarks>To authenticate every session of a connection, set <see cref="QuorateOptions.Credential"/> instead.</remarks>
+    /// <remarks>Internal, because a borrower could end the session with it, or change whom the default ACL admits.</remarks>
     /// <exception cref="AuthFailedException">The server rejected the credential, and the session is no longer usable.</exception>
-    public ValueTask AddAuthAsync(string scheme, ReadOnlyMemory<byte> credential, CancellationToken cancellationToken = default)
+    internal ValueTask AddAuthAsync(string scheme, ReadOnlyMemory<byte> credential, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(scheme);
         Check("/");

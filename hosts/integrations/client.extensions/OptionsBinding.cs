@@ -115,9 +115,16 @@ internal static class OptionsBinding
         };
     }
 
-    /// <summary>Returns a single value, or the values of an array.</summary>
-    private static IEnumerable<string> Items(IConfigurationSection setting) =>
-        setting.Value is { } value ? [value] : setting.GetChildren().Select(static item => item.Value ?? "");
+    /// <summary>Returns a single value, or the values of an array. Sources that use different forms do not override each other.</summary>
+    private static string[] Items(IConfigurationSection setting)
+    {
+        string[] items = [.. setting.GetChildren().Select(static item => item.Value ?? "")];
+        if (items.Length == 0)
+            return setting.Value is { } value ? [value] : [];
+        if (!string.IsNullOrEmpty(setting.Value))
+            throw new InvalidOperationException($"{setting.Path} is both a single value and an array. Use one form in all sources.");
+        return items;
+    }
 
     private static ServiceLayout ParseLayout(string text) => Enum.Parse<ServiceLayout>(text, ignoreCase: true);
 

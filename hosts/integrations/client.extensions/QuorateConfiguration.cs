@@ -18,7 +18,7 @@ public static class QuorateConfiguration
     /// <param name="path">The znode under which the settings are stored.</param>
     /// <param name="optional">
     /// Whether to start without these settings if no server responds within one second, and without those that the connection may not read.
-    /// The configuration is reloaded once they become available.
+    /// The configuration is reloaded once a server responds.
     /// </param>
     /// <param name="configure">A delegate that customizes the options read from the <c>QuorateClient</c> section.</param>
     /// <param name="connectionName">The name of the connection string.</param>

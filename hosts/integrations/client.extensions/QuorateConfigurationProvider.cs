@@ -47,6 +47,11 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         }
         if (isOutage && optional)
             return;
+        if (problem is NoAuthException && optional)
+        {
+            Log.Denied(path);
+            return;
+        }
         _disposing.Cancel();
         var remedy = problem is NoAuthException or AuthFailedException
             ? $"Check {OptionsBinding.Section}:Credential and the ACLs of the settings."

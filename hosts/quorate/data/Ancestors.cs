@@ -7,15 +7,16 @@ internal static class Ancestors
     private const int AttemptsMax = 10;
 
     /// <summary>Commits the missing ancestors of a path and the operations that follow them. Returns the last result.</summary>
+    /// <remarks>The ancestors get the znode's ACL. Whoever may change an ancestor could otherwise delete or replace the znode.</remarks>
     public static async Task<TransactionResult> CommitWith(
-        QuorateSession client, string path, Action<QuorateTransaction> addOperations, CancellationToken cancel)
+        QuorateSession client, string path, AclRule[]? acl, Action<QuorateTransaction> addOperations, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
             var missing = await Missing(client, path, cancel);
             var transaction = client.Transaction();
             foreach (var ancestor in missing)
-                transaction.Create(ancestor);
+                transaction.Create(ancestor, acl: acl);
             addOperations(transaction);
             try
             {

@@ -12,7 +12,10 @@ internal static class Create
         var container = new Option<bool>("--container") { Description = "Delete the znode some time after its last child is deleted." };
         var ttl = ValueOption.Of<TimeSpan?>("--ttl", "[D.]HH:MM:SS",
             "Delete the znode once it has no children and has not changed for this long.");
-        var parents = new Option<bool>("--parents", "-p") { Description = "Create missing parents; no error if the znode exists." };
+        var parents = new Option<bool>("--parents", "-p")
+        {
+            Description = "Create missing parents, with the same ACL; no error if the znode exists.",
+        };
         var acl = ValueOption.Of<string[]>("--acl", "SCHEME:ID:PERMISSIONS", "An ACL entry, such as world:anyone:r.");
         return DataCommand.Create(
             "create", "Creates a znode and prints its path.", [path, .. data.Symbols, sequential, ephemeral, container, ttl, parents, acl],
@@ -51,7 +54,7 @@ internal static class Create
         }
         catch (NoNodeException) when (createsParents)
         {
-            var result = await Ancestors.CommitWith(client, path, it => it.Create(path, data, kind, acl, timeToLive), cancel);
+            var result = await Ancestors.CommitWith(client, path, acl, it => it.Create(path, data, kind, acl, timeToLive), cancel);
             // Older versions of ZooKeeper send no Stat for a create in a transaction.
             return new(result.Path!, result.Stat ?? await client.ExistsAsync(result.Path!, cancel) ?? default);
         }

@@ -59,7 +59,7 @@ internal static class Quota
         var text = Encoding.ASCII.GetBytes(string.Join(',', limits.Select(static limit => $"{limit.Key}={limit.Value}")));
         if (await client.ExistsAsync(folder + LimitsName, cancel) is null)
             await Ancestors.CommitWith(
-                client, folder + LimitsName,
+                client, folder + LimitsName, acl: null,
                 it => it.Create(folder + LimitsName, text).Create(folder + StatsName, "count=0,bytes=0"u8.ToArray()), cancel);
         else
             await client.SetDataAsync(folder + LimitsName, text, cancellationToken: cancel);

@@ -107,9 +107,8 @@ public sealed class OutageTests
     {
         await using var world = new Deployment();
         await Sees(await world.Instance("a"), static view => view.Instances.Count == 1);
-        await using var owner = MemoryConnections.Over(new(world.Ensemble));
+        await using var owner = MemoryConnections.Over(new(world.Ensemble), credential: "me:secret");
         var client = await owner.GetSessionAsync(Cancel);
-        await client.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);
         await client.SetAclAsync("/services/orders", AclRule.Creator, cancellationToken: Cancel);
         var caller = await world.Caller();
         var resolver = caller.Services.GetRequiredService<ServiceEndpointResolver>();

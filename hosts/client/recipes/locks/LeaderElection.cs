@@ -108,9 +108,13 @@ public sealed partial class LeaderElection : IAsyncDisposable
             leadership.CancellationToken.ThrowIfCancellationRequested();
             await lead(leadership).ConfigureAwait(IsSimulated);
         }
-        catch (Exception end) when (end is OperationCanceledException or QuorateException && !leadership.MayAct)
+        catch (OperationCanceledException) when (!leadership.MayAct)
         {
-            // These are the usual ways in which work learns that its leadership is over.
+            // This is the usual way in which work learns that its leadership is over.
+        }
+        catch (QuorateException) when (!leadership.MayAct && !HasReleasedItself())
+        {
+            // So is a failed request. But work that disposes its leadership on the way out has failed for a reason of its own.
         }
         finally
         {
@@ -119,6 +123,12 @@ public sealed partial class LeaderElection : IAsyncDisposable
         if (leadership.Resignation is { } reason && !stopping.IsCancellationRequested)
             throw reason;
         return leadership.MayAct;
+
+        bool HasReleasedItself()
+        {
+            var wasToldToStop = stopping.IsCancellationRequested || _disposing.IsCancellationRequested || leadership.Handle.IsNearDeadline;
+            return leadership is { EndReason: LeaseEndReason.Released, Resignation: null } && !wasToldToStop;
+        }
     }
 
     /// <summary>Acquires the leadership as a plain lease, for a holder that has its own margin before the deadline.</summary>

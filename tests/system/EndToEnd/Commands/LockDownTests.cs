@@ -130,6 +130,38 @@ public sealed partial class LockDownTests : IAsyncLifetime
         Assert.Equal(2, await after.Counter("/billing/counters/new").AddAsync(1, Cancel));
         await using var stale = As(Billing);
         await Assert.ThrowsAsync<AuthFailedException>(async () => await stale.GetSessionAsync(Cancel));
+
+        var lastStep = CodeOf("Change a password").Last();
+        await using var thief = As(Intern);
+        var withOldPassword = await thief.GetSessionAsync(Cancel);
+        await withOldPassword.AddAuthAsync("digest", Encoding.UTF8.GetBytes(Billing), Cancel);
+        foreach (var path in (string[])["/billing", "/billing/counters/old", "/billing/counters/new"])
+        {
+            await Run(lastStep.Replace("PATH", path, StringComparison.Ordinal));
+            await Assert.ThrowsAsync<NoAuthException>(async () => await withOldPassword.GetDataAsync(path, Cancel));
+        }
+        Assert.Equal(3, await after.Counter("/billing/counters/old").AddAsync(1, Cancel));
+    }
+
+    [Fact]
+    public async Task The_parents_that_create_adds_get_its_ACL()
+    {
+        await Run($"quorate create /billing/a/b/c --parents --acl auth::cdrwa --auth digest:{Billing} --server {_server.Endpoint}");
+        await AssertProtected("/billing", "/billing/a", "/billing/a/b");
+    }
+
+    [Fact]
+    public void Settings_under_the_znode_of_another_user_fail_the_start_unless_they_are_optional()
+    {
+        Assert.Contains("/billing", Assert.Throws<InvalidOperationException>(() => Load(isOptional: false)).Message);
+        Load(isOptional: true);
+
+        void Load(bool isOptional)
+        {
+            using var configuration = new ConfigurationManager();
+            configuration["ConnectionStrings:quorate"] = _server.Endpoint;
+            configuration.AddQuorate("/billing", isOptional, static options => options.Credential = Intern);
+        }
     }
 
     /// <summary>Lets the other user try every change on every znode of a subtree, which must contain the expected paths.</summary>

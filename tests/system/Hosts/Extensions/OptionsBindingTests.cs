@@ -30,6 +30,11 @@ public sealed class OptionsBindingTests
         Assert.Equal([.. AclRule.Creator, .. AclRule.ReadOnly], Bind(settings).DefaultAcl);
 
     [Fact]
+    public void An_ACL_in_both_forms_is_an_error() => Assert.Contains(
+        "is both a single value and an array",
+        Assert.Throws<InvalidOperationException>(() => Bind("DefaultAcl=world:anyone:cdrwa", "DefaultAcl:0=auth::cdrwa")).Message);
+
+    [Fact]
     public void The_id_in_an_ACL_may_contain_commas() =>
         Assert.Equal([new(Permissions.Read, "x509", "CN=billing,O=shop")], Bind("DefaultAcl=x509:CN=billing,O=shop:r").DefaultAcl);
 
