@@ -60,7 +60,7 @@ internal sealed class PeerTls
     /// <summary>From now on, a changed certificate is tried with the other members first. Their trust stores may differ.</summary>
     /// <remarks>A member that the new trust store refuses does not count: the former certificate would not save that link.</remarks>
     public void TryChangesWith(Func<PeerTls, Task<LinkFailure[]>> probe) => Certificates.Postpone = (former, next) => former.KeepIfRefused(
-        next, _options, () => Array.Find(probe(new(_options, _verifyHosts)).GetAwaiter().GetResult(), static it => !it.IsOwnRefusal));
+        next, _options, () => Array.Find(probe(new(_options, _verifyHosts)).GetAwaiter().GetResult(), static it => !it.IsOwnRejection));
 
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="InvalidCredentialException">This side has refused the certificate of the other.</exception>

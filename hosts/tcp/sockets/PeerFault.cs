@@ -46,11 +46,11 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
     public SocketError Error { get; init; }
 
     /// <summary>Whether the connecting side has refused the certificate of the other.</summary>
-    public bool IsOwnRefusal { get; init; }
+    public bool IsOwnRejection { get; init; }
 
     /// <summary>Describes the exception that has ended an attempt.</summary>
     public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
-        e is InvalidCredentialException ? new(address, e.Message, PeerFaults.RenewCertificate) { IsOwnRefusal = true }
+        e is InvalidCredentialException ? new(address, e.Message, PeerFaults.RenewCertificate) { IsOwnRejection = true }
         : e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
         : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
         : new(address, e is SocketException { SocketErrorCode: not SocketError.OperationAborted } ? e.Message.TrimEnd('.')
