@@ -15,7 +15,7 @@ internal static class BackupReport
             : "this member's writes, acknowledged or not";
         ReportRows.Write("contains", $"the log up to entry {it.Index}, term {it.Term}: {writes}");
         if (it.LacksAcknowledged)
-            ReportRows.Write("", "this member is known to have lost entries it had acknowledged");
+            ReportRows.Write("", "this member may have lost entries it had acknowledged");
         ReportRows.Write("last zxid", it.Zxid.ToString());
         ReportRows.Write("znodes", it.Znodes.ToString(CultureInfo.InvariantCulture));
         ReportRows.Write("sessions", $"{it.Sessions}, with {ReportRows.Count(it.Ephemerals, "ephemeral")}");

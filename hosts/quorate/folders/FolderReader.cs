@@ -13,6 +13,9 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     /// <summary>How many records at the end of a segment are shown by default. Damaged and torn ones are always shown.</summary>
     private const int RecordsShown = 10;
 
+    /// <summary>The size of a read. An unreadable sector fails the whole read, so this is also the precision of its offset.</summary>
+    private const int ReadBytes = 64 << 10;
+
     private readonly FolderInspection _inspection = new();
     private readonly List<string> _damage = [];
     private readonly List<string> _notes = [];
@@ -164,8 +167,24 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             _notes.Add($"{DiskFiles.NameOf(file)} is too large to list in full; only the first {max} bytes are shown.");
         var bytes = new byte[Math.Min(length, max)];
         using var stream = files.Open(file);
-        var read = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        var read = 0;
+        try
+        {
+            while (stream.Read(bytes, read, Math.Min(ReadBytes, bytes.Length - read)) is > 0 and var count)
+                read += count;
+        }
+        catch (IOException e)
+        {
+            RecordOnce($"{DiskFiles.NameOf(file)}, offset {read}: the file could not be read: {e.Message}");
+        }
         return read == bytes.Length ? bytes : bytes[..read];
+    }
+
+    /// <summary>A segment is read twice: first its preamble, and then all of it.</summary>
+    private void RecordOnce(string damage)
+    {
+        if (!_damage.Contains(damage))
+            _damage.Add(damage);
     }
 
     private static SlotView View(SuperblockSlotReport slot) => new(

@@ -115,7 +115,8 @@ internal static class Snapshot
         var inspection = StoppedMember.Read(folder, logs, acceptsLoss: true);
         if (!inspection.HasLostEntries)
             return inspection;
-        var loss = $"{folder} is missing acknowledged writes: {inspection.Loss ?? "it is outdated, or its repair has not finished."}";
+        var cause = inspection.Loss ?? "it is outdated, or its repair has not finished.";
+        var loss = $"{folder} may be missing acknowledged writes: {cause}";
         if (replacesFile)
             throw new StartRefusedException($"{loss} The existing backup may be more complete. Specify a new file with --to.");
         Console.Error.WriteLine($"Warning: {loss}");

@@ -9,7 +9,8 @@ internal static class StoppedMember
     /// <summary>The instruction for the operator.</summary>
     public const string NameJournal = "Specify its location: --dataLogDir DIR.";
 
-    private const string IfJournalIsLost = " If the journal is permanently lost, specify the data directory to save its last snapshot.";
+    private const string IfJournalIsLost =
+        " If the journal is permanently lost, specify the directory that used to hold it. That saves the last snapshot.";
 
     /// <summary>Recovers the state of the member without changing its folder.</summary>
     /// <param name="folder">The data folder.</param>

@@ -28,7 +28,7 @@ internal sealed class FolderRestore
         }
         if (keepsSessions && backup.Summary.LacksAcknowledged)
         {
-            Refusal = "It is missing acknowledged writes, so its sessions could regain locks that others have since acquired. "
+            Refusal = "It may be missing acknowledged writes, so its sessions could regain locks that others have since acquired. "
                 + "Omit --keep-sessions.";
             return;
         }

@@ -119,7 +119,7 @@ public sealed class DamagedFolderTests
         string[] snapshot = ["snapshot", server.Data, "--to", folder["backup"]];
         Assert.Contains("If the journal is permanently lost", (await QuorateProcess.Run(cancel, snapshot)).Errors);
         var backup = await QuorateProcess.Run(cancel, [.. snapshot, "--dataLogDir", server.Data]);
-        Assert.Contains("is missing acknowledged writes", backup.Errors, StringComparison.Ordinal);
+        Assert.Contains("may be missing acknowledged writes", backup.Errors, StringComparison.Ordinal);
         string[] restore = ["restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait"];
         Assert.Equal(0, (await QuorateProcess.Run(cancel, restore)).Code);
         server.Configure("dataDir", folder["new"]);
