@@ -86,11 +86,13 @@ public class ConnectionRecipeTests
     [Fact]
     public void The_error_of_work_that_disposes_its_leadership_is_not_hidden() =>
         Run("", static async connection => await Assert.ThrowsAsync<NoNodeException>(async () =>
-            await connection.Election("/leader").RunAsync(async leadership =>
-            {
-                await using var releasing = leadership;
-                await connection.GetDataAsync("/missing");
-            })));
+            await connection.Election("/leader").RunAsync(
+                async leadership =>
+                {
+                    await using var releasing = leadership;
+                    await connection.GetDataAsync("/missing", leadership.CancellationToken);
+                },
+                CancellationToken.None)));
 
     [Fact]
     public void A_leader_that_is_cut_off_is_told_to_stop_a_tenth_of_the_session_timeout_before_its_deadline() =>
