@@ -55,7 +55,7 @@ public sealed class ContenderTests
         var scripted = new ScriptedContender(path: "/a/b");
         scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput();
         scripted.Answer(OpCode.CreateContainer, ErrorCode.NoAuth).Answer(OpCode.CreateContainer, ErrorCode.NoNode);
-        Assert.Equal("Ended Refused NoAuth; Left", scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput());
+        Assert.Equal("Ended Rejected NoAuth; Left", scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput());
         Assert.True(scripted.Contender.IsOver);
     }
 
@@ -405,12 +405,12 @@ public sealed class ContenderTests
     {
         var scripted = new ScriptedContender();
         scripted.TakeOutput();
-        Assert.Equal("Ended Refused QuotaExceeded; Left", scripted.Answer(OpCode.Create, ErrorCode.QuotaExceeded).TakeOutput());
+        Assert.Equal("Ended Rejected QuotaExceeded; Left", scripted.Answer(OpCode.Create, ErrorCode.QuotaExceeded).TakeOutput());
 
         scripted = new ScriptedContender();
         scripted.Created("~lock-0000000003").TakeOutput();
         Assert.Equal(
-            "Ended Refused NoAuth; Delete /q/~lock-0000000003", scripted.Answer(OpCode.GetChildren, ErrorCode.NoAuth).TakeOutput());
+            "Ended Rejected NoAuth; Delete /q/~lock-0000000003", scripted.Answer(OpCode.GetChildren, ErrorCode.NoAuth).TakeOutput());
     }
 
     private static ScriptedContender ToldOfTheEnd(ScriptedContender scripted)
