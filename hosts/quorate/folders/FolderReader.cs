@@ -16,7 +16,9 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     /// <summary>The size of a read. An unreadable sector fails the whole read, so this is also the precision of its offset.</summary>
     private const int ReadBytes = 64 << 10;
 
-    private readonly FolderInspection _inspection = new();
+    // A journal that is known to be in another directory is not lost, so its absence is no corruption.
+    private readonly bool _isJournalElsewhere = files.JournalElsewhere is not null;
+    private readonly FolderInspection _inspection = new() { AcceptsLoss = files.JournalElsewhere is not null };
     private readonly List<string> _damage = [];
     private readonly List<string> _notes = [];
 
@@ -38,10 +40,11 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var journal = Journal(found, newest, namedSegment: marks.MaxBy(static slot => slot.Sequence)!.Segment);
         var snapshots = Snapshots(found, newest);
         // A missing or truncated segment leaves no corrupt bytes to list.
-        if (_damage.Count == 0 && _inspection.Loss is { } loss)
+        if (_damage.Count == 0 && !_isJournalElsewhere && _inspection.Loss is { } loss)
             _damage.Add(loss);
+        List<string> notes = _isJournalElsewhere ? _notes : [.. _inspection.Notes, .. _notes];
         return new(
-            folder, _damage.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, _damage, [.. _inspection.Notes, .. _notes],
+            folder, _damage.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, _damage, notes,
             [.. superblock.Select(View)], [.. marks.Select(View)], journal, snapshots, View(_inspection.State),
             [.. _inspection.Sessions.Select(View)], withTree ? [.. _inspection.Znodes.Select(View)] : null);
     }

@@ -30,12 +30,15 @@ internal static class StoppedMember
         // No lock is held, since it would prevent a server from starting. So check that none has started.
         if (DataFolder.HolderOf(folder) is { } holder)
             throw new StartRefusedException($"{folder} is now in use by {holder}. Run the command again.");
-        if (inspection.Refusal is { } refusal)
-            throw new StartRefusedException($"A server could not start on {folder}, so it cannot be backed up: {refusal}");
         if (logs is null && LacksJournal(inspection, found))
             throw new StartRefusedException($"{folder} is incomplete: {NoJournal}{(acceptsLoss ? IfJournalIsLost : "")}");
         if (files.JournalElsewhere is { } problem)
             throw new StartRefusedException($"{folder} is incomplete: {problem} {NameJournal}");
+        if (!acceptsLoss && LacksJournal(inspection, found))
+            throw new StartRefusedException($"{logs} has neither a journal nor a tail mark, so the writes since the last snapshot are "
+                + "missing. Put these files back, or restore an earlier backup.");
+        if (inspection.Refusal is { } refusal)
+            throw new StartRefusedException($"A server could not start on {folder}, so it cannot be backed up: {refusal}");
         if (inspection.State is not { Index.Value: > 0 } && inspection.Notes.Count > 0)
             throw new StartRefusedException($"{folder} contains no recoverable state: {inspection.Notes[0]}");
         if (inspection.State is not { Index.Value: > 0 })
