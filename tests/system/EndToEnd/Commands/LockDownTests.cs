@@ -124,7 +124,7 @@ public sealed partial class LockDownTests : IAsyncLifetime
             Assert.Null(await rolledOut.Lock("/billing/lock").TryAcquireAsync(TimeSpan.Zero, Cancel));
         }
 
-        await RestartWithUsers(Renewed);
+        await RestartWithUsers(Renewed, Intern);
         await using var after = As(Renewed, "auth::cdrwa");
         Assert.Equal(2, await after.Counter("/billing/counters/old").AddAsync(1, Cancel));
         Assert.Equal(2, await after.Counter("/billing/counters/new").AddAsync(1, Cancel));

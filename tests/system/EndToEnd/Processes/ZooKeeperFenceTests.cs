@@ -37,6 +37,7 @@ public sealed class ZooKeeperFenceTests
         third.Signal(Signals.Stop);
         var stopped = client.Now;
         await master.CancellationToken.WhenFired();
+        await master.Handle.Ended.WhenFired();
         Assert.Equal((LeaseEndReason.Fenced, false), (master.EndReason, master.MayAct));
         Assert.True(master.Handle.Deadline <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
         Assert.True(client.FenceAt <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");

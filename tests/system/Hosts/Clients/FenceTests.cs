@@ -36,6 +36,7 @@ public sealed class FenceTests
             next.ContinueWith(_ => master.MayAct, Cancel, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         ensemble.Partition(1);
         await master.CancellationToken.WhenFired();
+        await master.Handle.Ended.WhenFired();
         Assert.Equal((LeaseEndReason.Fenced, false), (master.EndReason, master.MayAct));
         Assert.True((await next).FencingToken > master.FencingToken);
         Assert.False(await mayActWhenOtherWon);
