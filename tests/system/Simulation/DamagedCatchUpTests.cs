@@ -32,7 +32,7 @@ public class DamagedCatchUpTests
         Assert.True(logs.Any(line => line.Text.Contains(note, StringComparison.Ordinal)), $"No run has logged: {note}");
     }
 
-    private static IEnumerable<LogLine> LogOfRun(ulong seed, DiskFileKind kind, int snapshotEntries)
+    private static List<LogLine> LogOfRun(ulong seed, DiskFileKind kind, int snapshotEntries)
     {
         var scenario = new Scenario
         {

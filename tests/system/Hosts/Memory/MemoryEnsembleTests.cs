@@ -91,7 +91,7 @@ public class MemoryEnsembleTests
     }
 
     [Fact]
-    public async Task In_manual_time_an_isolated_leader_may_act_until_its_deadline_and_the_next_is_elected_after_it()
+    public async Task In_manual_time_an_isolated_leader_stops_before_its_deadline_and_the_next_is_elected_after_it()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) }, members: 3);
         var transport = new MemoryTransport(ensemble);
@@ -103,12 +103,18 @@ public class MemoryEnsembleTests
         var next = candidacy.AcquireLeadershipAsync(Cancel);
         transport.CutOff();
         var deadline = master.Handle.Deadline;
-        ensemble.Advance(deadline - client.Now - new TimeSpan(1));
+        var margin = client.SessionTimeout / 10;
+        var millisecond = TimeSpan.FromMilliseconds(1);
+        ensemble.Advance(deadline - client.Now - margin - millisecond);
         Assert.True(master.MayAct);
-        Assert.False(next.IsCompleted);
-        ensemble.Advance(new TimeSpan(1));
+        ensemble.Advance(millisecond);
         Assert.False(master.MayAct);
         await master.CancellationToken.WhenFired();
+        ensemble.Advance(margin - new TimeSpan(1));
+        Assert.Equal(LeaseEndReason.None, master.EndReason);
+        Assert.False(next.IsCompleted);
+        ensemble.Advance(new TimeSpan(1));
+        Assert.Equal(LeaseEndReason.Fenced, master.EndReason);
         ensemble.Advance(TimeSpan.FromSeconds(15));
         Assert.True((await next).FencingToken > master.FencingToken);
         transport.Heal();
