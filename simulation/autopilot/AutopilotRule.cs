@@ -31,6 +31,7 @@ internal sealed class AutopilotRule(World world) : MemberChecker
     private readonly Observed[] _servers = [.. world.Scenario.Ids.Select(static _ => new Observed())];
     private readonly Dictionary<(ulong DiskId, Term Term), LogIndex> _acknowledged = [];
     private readonly Dictionary<ServerId, WallTime> _replacedAt = [];
+    private readonly HashSet<ServerId> _leftWithoutAddress = [];   // their folders may have no line for them
     private Membership _committed = Membership.Empty;
     private LogIndex _applied;
     private ulong _ensemble;
@@ -51,7 +52,8 @@ internal sealed class AutopilotRule(World world) : MemberChecker
     {
         if (own is not null && own.Id != member.Id)
             Report($"Server {member.Id} starts as server {own.Id}.");
-        if (own is null && diskId != 0 && _committed.IsVoter(member.Id) && _committed.Includes(member.Id, diskId))
+        var isVoter = diskId != 0 && _committed.IsVoter(member.Id) && _committed.Includes(member.Id, diskId);
+        if (own is null && isVoter && !_leftWithoutAddress.Contains(member.Id))
             Report($"Server {member.Id} cannot start, although it is a voter of {_committed} and has its disk.");
     }
 
@@ -123,6 +125,7 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         }
         foreach (var removed in IdsOf(_committed).Except(IdsOf(next)))
             _replacedAt.Remove(removed);
+        _leftWithoutAddress.UnionWith(from listed in next.Members where listed.PeerAddress.Length == 0 select listed.Id);
         _applied = entry.Index;
         _committed = next;
     }

@@ -4,10 +4,13 @@ namespace Quorate.Simulation;
 /// <remarks>
 /// In the calm phase all servers get the list that was written last, and run at its addresses. The only help for the autopilot is the one
 /// that the guides ask for: a disk that came back after it was replaced is emptied, an address that the leader reports is taken back, and
-/// a leader that must assume it is a clone is restarted, as its warning says.
+/// servers that wrong addresses have left without a leader get correct lines.
 /// </remarks>
 internal sealed class Orchestrator
 {
+    /// <summary>The seconds without a leader after which the operator looks for wrong addresses.</summary>
+    private const int LeaderlessTicksMax = 10;
+
     private sealed record RemovedDisk(ulong DiskId, (DiskFile Name, byte[] Bytes)[] Files);
 
     private sealed class Machine(IReadOnlyList<WantedLine> founders)
@@ -16,9 +19,6 @@ internal sealed class Orchestrator
         public IReadOnlyList<WantedLine> Lines { get; set; } = founders;
         public bool IsFileUsable { get; set; } = true;
         public bool NamesFounders { get; set; } = true;
-
-        /// <summary>The servers in the file when the server last started.</summary>
-        public IReadOnlyList<WantedLine> LinesAtStart { get; set; } = founders;
 
         /// <summary>The line with which the server last started, and at whose address it runs; null if that start was refused.</summary>
         public EnsembleMember? Own { get; set; }
@@ -32,6 +32,7 @@ internal sealed class Orchestrator
     private readonly World _world;
     private readonly Machine[] _machines;
     private IReadOnlyList<WantedLine> _newest;
+    private int _leaderlessTicks;
 
     public Orchestrator(World world)
     {
@@ -39,6 +40,8 @@ internal sealed class Orchestrator
         var founders = world.Scenario.Ids.SkipLast(world.Scenario.Spares);
         _newest = [.. founders.Select(id => new WantedLine(id, IsObserver: id.Value > world.Scenario.Members))];
         _machines = [.. world.Scenario.Ids.Select(_ => new Machine(_newest))];
+        foreach (var id in world.Scenario.Ids)
+            world.AddressBook.Place(new WantedLine(id).ToLine());
     }
 
     /// <summary>Reads the file and the folder as a starting process does. Returns false if it refuses to start.</summary>
@@ -49,7 +52,8 @@ internal sealed class Orchestrator
         ServerId? id = _world.Scenario.Choice($"myid {member.Id}").Below(2) == 0 ? member.Id : null;
         machine.Own = machine.IsFileUsable ? StartRule.FindOwnLine(LinesOf(machine), id, WantedLine.HostOf(member.Id), ReadFolder) : null;
         machine.IsRefused = machine.Own is null;
-        machine.LinesAtStart = machine.Lines;
+        if (machine.Own is { } own)
+            _world.AddressBook.Place(own);
         if (machine.IsFileUsable)
             _world.AutopilotRule?.Starts(member, machine.DiskId, machine.Own);
         _world.QuorumHealth.Update();
@@ -116,7 +120,10 @@ internal sealed class Orchestrator
     public void Tick()
     {
         if (_world.Phase == Phase.Calm)
+        {
             TakeBackReportedAddresses();
+            CorrectLinesWithoutLeader();
+        }
         foreach (var member in _world.Members)
         {
             if (_world.Phase != Phase.Calm)
@@ -127,7 +134,7 @@ internal sealed class Orchestrator
             WriteFile(member, _newest);
             if (HasReplacedDisk(member))
                 InsertNewDisk(member);
-            if (IsMisplaced(member) || IsBlockedAsClone(member))
+            if (IsMisplaced(member))
                 Restart(member);
         }
     }
@@ -181,22 +188,29 @@ internal sealed class Orchestrator
         member.IsUp && _newest.Any(line => line.Id == member.Id && !IsAtAddress(line.ToLine()));
 
     /// <summary>
-    /// Returns whether a relocated leader could accept a new disk only by doing what a clone must never do: contact a member's stored
-    /// address because of a file that omits the leader and shares no address with its server lines.
+    /// Restarts all servers at their listed addresses, and with lines for all, if members that are elsewhere have found no leader
+    /// (hosts/docs/operating/recovery.md#lost-majority).
     /// </summary>
-    private bool IsBlockedAsClone(MemberComputer member)
+    private void CorrectLinesWithoutLeader()
     {
-        if (member != _world.Leader || member.Server is not { MemberList.IsRelocated: true } leader)
-            return false;
-        var linesAtStart = _machines[member.Node].LinesAtStart;
-        var sharesAddress = _newest.Any(line => linesAtStart.Any(old => old.ToLine().PeerAddress == line.ToLine().PeerAddress));
-        if (sharesAddress || _newest.Any(line => line.Id == member.Id))
-            return false;
-        var corrected = _newest.Where(line => linesAtStart.Any(old => old.Id == line.Id));
-        return corrected.Any(HasNewDiskAtStoredAddress);
+        _leaderlessTicks = _world.Leader is null ? _leaderlessTicks + 1 : 0;
+        var listed = _world.Members.SelectMany(static member => member.Server?.Membership.Members ?? []);
+        if (_leaderlessTicks < LeaderlessTicksMax || listed.All(_world.AddressBook.HasRightAddress))
+            return;
+        _leaderlessTicks = 0;
+        _newest = [.. _newest.Select(AtListedAddress)];
+        WantedLine[] all = [.. _world.MemberIds.Select(id => AtListedAddress(new(id)))];
+        foreach (var member in _world.Members)
+        {
+            _machines[member.Node].Lines = all;
+            Restart(member);
+        }
+    }
 
-        bool HasNewDiskAtStoredAddress(WantedLine line) =>
-            leader.Membership.Find(line.Id) is { } stored && stored.PeerAddress == line.ToLine().PeerAddress && !HasItsDisk(stored);
+    private WantedLine AtListedAddress(WantedLine line)
+    {
+        var moved = line with { HasMoved = true };
+        return _world.AddressBook.Listed.Find(line.Id)?.PeerAddress == moved.ToLine().PeerAddress ? moved : line with { HasMoved = false };
     }
 
     /// <summary>Gives members their listed addresses again, if the leader reports that the file is not followed.</summary>

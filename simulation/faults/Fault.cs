@@ -93,6 +93,10 @@ internal enum FaultKind
     Congest,
     /// <summary>Loses packets at a rate per million. TCP retransmits them, so they and all later data arrive late.</summary>
     Retransmit,
+    /// <summary>Kills servers, and starts them at the end at new addresses, with new server lines.</summary>
+    Move,
+    /// <summary>Moves servers, with lines that name only each other. Their former addresses now belong to the original cluster.</summary>
+    Clone,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -251,6 +255,8 @@ internal sealed record Fault
     public bool HasTwoSides => Kind is FaultKind.Cut or FaultKind.Clog or FaultKind.Stranger || AffectsFrames || SlowsLinks;
 
     public bool SlowsLinks => Kind is FaultKind.Congest or FaultKind.Retransmit;
+
+    public bool MovesServers => Kind is FaultKind.Move or FaultKind.Clone;
 
     public bool AffectsFrames => Kind is FaultKind.Drop or FaultKind.Hold;
 

@@ -88,6 +88,8 @@ internal sealed class Nemesis(World world) : IEventTarget
         world.DiagramData?.FaultBegan(number, fault, targets, lasting.Directions);
         foreach (var computer in lasting.Targets)
             Apply(lasting, computer);
+        if (fault.MovesServers)
+            world.Moves.Begin(fault.Kind, [.. MembersAt(targets).OrderBy(static member => member.Node)]);
         if (fault.Kind == FaultKind.Reconfig)
             world.ReconfigQueue.Add(fault.Change, [.. MembersAt(targets).Select(static member => member.Id)]);
         foreach (var (from, to) in lasting.Directions)
@@ -172,6 +174,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         FaultKind.Hold => world.Counts[FaultClass.Reorder],
         FaultKind.Enable => world.Counts[FaultClass.RareBranch],
         FaultKind.Lookup => world.Counts[FaultClass.SlowLookup],
+        FaultKind.Move or FaultKind.Clone => world.Moves.Count,
         FaultKind.Restore or FaultKind.Import => world.Cutovers.Count,
         FaultKind.Stranger or FaultKind.Swap => world.Counts[FaultClass.Stranger],
         _ => _operatorRequests,
@@ -247,7 +250,7 @@ internal sealed class Nemesis(World world) : IEventTarget
             case FaultKind.Crash:
                 member.ForceDown(fault.Mode);
                 break;
-            case FaultKind.Kill:
+            case FaultKind.Kill or FaultKind.Move or FaultKind.Clone:
                 member.ForceDown(mode: null);
                 break;
             case FaultKind.Restart:
@@ -369,6 +372,9 @@ internal sealed class Nemesis(World world) : IEventTarget
                 if (lasting.Fault.Kind == FaultKind.Crash)
                     client.Witness?.AllowUp();
                 client.AllowUp();
+                break;
+            case FaultKind.Move or FaultKind.Clone when computer is MemberComputer:
+                computer.AllowUp();
                 break;
             case FaultKind.Crash or FaultKind.Kill or FaultKind.Wipe when computer is MemberComputer member:
                 member.AllowUp();

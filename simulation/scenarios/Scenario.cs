@@ -159,6 +159,8 @@ internal sealed record Scenario
 
     public bool HasStrangers => Has(FaultKind.Stranger, FaultKind.Swap);
 
+    public bool HasMoves => Has(FaultKind.Move, FaultKind.Clone);
+
     /// <summary>Whether a new ensemble may replace the first one.</summary>
     public bool HasCutovers => Has(FaultKind.Restore, FaultKind.Import, FaultKind.Export);
 
@@ -223,7 +225,7 @@ internal sealed record Scenario
                     + $"{string.Join(", ", LockWorkload.Names)}";
         if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
             return "a restore loses writes, which the probe workload reports: choose another workload";
-        if ((CheckMigrations() ?? CheckAutopilot()) is { } problem)
+        if ((CheckMigrations() ?? CheckMoves() ?? CheckAutopilot()) is { } problem)
             return problem;
         if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
             return "drift and reckoned must be from 0 to 999999ppm";
@@ -296,6 +298,15 @@ internal sealed record Scenario
         return null;
     }
 
+    private string? CheckMoves()
+    {
+        var hasOperator = Settings.ReconfigEnabled && Clients.Any(static client => client.Workload == Operator.Name);
+        var hasOtherAddresses = Settings.Autopilot || ZooKeeper is not null || HasCutovers || HasStrangers;
+        if (HasMoves && (Servers == 1 || !hasOperator || hasOtherAddresses))
+            return "move and clone need what a reconfig needs, and cannot be combined with the autopilot or other clusters";
+        return null;
+    }
+
     private string? CheckAutopilot()
     {
         if (!Settings.Autopilot)
@@ -310,7 +321,7 @@ internal sealed record Scenario
     private bool Has(params FaultKind[] kinds) => Faults.Any(fault => kinds.Contains(fault.Kind));
 
     private EnsembleMember LineOf(ServerId reader, ServerId id) =>
-        Lines.FirstOrDefault(it => it.Reader == reader && it.Line.Id == id).Line ?? new(id, $"10.0.0.{id}:2888:3888", $"10.0.0.{id}:2181");
+        Lines.FirstOrDefault(it => it.Reader == reader && it.Line.Id == id).Line ?? AddressBook.LineAt(subnet: 0, id);
 }
 
 /// <summary>The state of the members outside the core in the calm phase.</summary>

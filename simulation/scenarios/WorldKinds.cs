@@ -6,13 +6,21 @@ namespace Quorate.Simulation;
 internal static class WorldKinds
 {
     public static WorldKind Ordinary { get; } =
-        new("ordinary", Weight: 475, static plain => SwarmWorlds.WithMonitoring(Swarm.DrawOrdinary(plain)),
+        new("ordinary", Weight: 439, static plain => SwarmWorlds.WithMonitoring(Swarm.DrawOrdinary(plain)),
             "Random clients and settings meet random network, disk, clock and process faults.");
 
     /// <summary>All worlds. Their weights add up to roughly 1,000.</summary>
     public static IReadOnlyList<WorldKind> All { get; } =
     [
         Ordinary,
+
+        // Addresses
+        new("moved-members", Weight: 12, MoveWorlds.DrawMovedMembers,
+            "Members move to other addresses one at a time, and an operator corrects the member list."),
+        new("moved-cluster", Weight: 12, MoveWorlds.DrawMovedCluster,
+            "All servers move to other addresses at once, and must correct the member list themselves."),
+        new("clones", Weight: 12, MoveWorlds.DrawClones,
+            "Clones with their own server lines form a cluster, and must never dial the original."),
 
         // Operations and applications
         new("autopilot", Weight: 50, AutopilotWorld.Draw,

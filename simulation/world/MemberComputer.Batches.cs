@@ -78,6 +78,7 @@ internal sealed partial class MemberComputer
         CheckIdling(server, now, inputs + frames);
         World.MemberCheckers.BatchEnded(this);
         World.Cutovers.Collect(this, server);
+        World.AddressBook.BatchEnded(this);
         _hasServed |= server.State == ServerState.Serving;
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);

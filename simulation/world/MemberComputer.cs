@@ -159,7 +159,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
         RunsPreviousRelease = _downgrades > 0;
         Settings = Settings with { NewestFormat = RunsPreviousRelease ? FormatVersion.Newest : World.Scenario.NewestFormat };
-        Settings = World.Orchestrator?.Configure(this) ?? Settings;
+        Settings = World.Orchestrator?.Configure(this) ?? World.AddressBook.Configure(this);
         var limits = Limits with { FirstSequenceNumber = World.Scenario.FirstSequenceNumber };
         Follower?.Import();
         _driver = new(new(Settings with { FollowsZooKeeper = Follower is not null }, limits, _seeds.Next(), this), new(this));

@@ -703,9 +703,6 @@ internal enum Bug
     [Planted("Autopilot", 3, "The autopilot does not remove the leader.")]
     LeaderNeverLeaves,
 
-    [Planted("Autopilot", 1, "A relocated leader ignores corrected addresses in every file that omits it.")]
-    FileWithoutLeaderIgnored,
-
     [Planted("Autopilot", 3, "A voter whose line has left the file does not look into its folder, and cannot start.")]
     VoterNeedsItsLine,
 
@@ -714,6 +711,18 @@ internal enum Bug
 
     [Planted("Autopilot", 3, "The autopilot replaces a disk while another wanted member still has no disk id.")]
     TwoDisksAtOnce,
+
+    [Planted("Moves and clones", 3, "A member without a leader also dials the addresses in a foreign list.")]
+    ForeignListDialed,
+
+    [Planted("Moves and clones", 3, "The leader of a moved cluster keeps the addresses that a reconfig has set.")]
+    ForeignListKept,
+
+    [Planted("Moves and clones", 3, "Two members without an address count as a port conflict, and block changes.")]
+    MissingAddressesConflict,
+
+    [Planted("Addresses", 3, "After a reconfig, members dial only their server lines, and not the added servers.")]
+    AddedMembersNotDialed,
 
     [Planted("Priorities", 3, "An operator's move overrules priorities only in the term before the successor is elected.")]
     MoveEndsAtElection,

@@ -93,9 +93,9 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// <summary>Returns the server lines with new addresses that a restart would use. It uses none while the list sets them.</summary>
     public IEnumerable<EnsembleMember> LinesToProbe(Func<ServerId, bool> isLinked)
     {
-        if (list is { SetsAddresses: true } && WouldBeRelocated(list))
+        if (list is { IsReconfigured: true } && WouldBeForeign(list))
             return next.Settings.Ensemble.Where(line => line.PeerAddress is not "" && isLinked(line.Id));
-        if (list is not { SetsAddresses: false })
+        if (list is not { IsReconfigured: false })
             return [];
         return next.Settings.Ensemble.Where(line => line.PeerAddress is not "" && NeedsProbe(line));
 
@@ -119,8 +119,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         .. RestartRules.CheckClientPort(now.SecureClients, next.SecureClients, "secureClientPort", hasRemoteMembers),
     ];
 
-    private bool WouldBeRelocated(MemberList stored) =>
-        Relocation.SharesNoAddress(next.Settings, [.. stored.Members.Select(static it => new Member(it.Id, it.PeerAddress))]);
+    private bool WouldBeForeign(MemberList stored) =>
+        ForeignListRule.IsForeign(next.Settings, [.. stored.Members.Select(static it => new Member(it.Id, it.PeerAddress))]);
 
     /// <summary>Returns the settings that decide which certificates are read, and whether they can be used. Compare by Equals.</summary>
     private static object? SourceOf(TlsOptions? tls)
@@ -241,7 +241,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// <summary>Checks the certificate against the server line, from which a restart takes the host until the first reconfig.</summary>
     private void VerifyOwnHost(PeerOptions after)
     {
-        if (after.Tls is null || list is not { SetsAddresses: false })
+        if (after.Tls is null || list is not { IsReconfigured: false })
             return;
         var line = next.Settings.Ensemble.FirstOrDefault(server => server.Id == next.Settings.Id);
         if (!PeerAddress.TryParse(line?.PeerAddress ?? "", out var own))

@@ -256,7 +256,7 @@ internal sealed class StatusCollector(
             return member;
         if (member.IsConnected && !takesPart)
             return await links.FindMisplaced(id) is { } from ? member with { Obstacle = MemberRules.Misplaced(member, from) } : member;
-        var contact = list is { IsRelocated: true }
+        var contact = list is { IsForeign: true }
             ? options.Settings.Ensemble.FirstOrDefault(line => line.Id == id)?.PeerAddress
             : member.PeerAddress;
         if (!PeerAddress.TryParse(contact ?? "", out var address))

@@ -76,9 +76,9 @@ internal static class MemberListPorts
             return DescribeOtherClientPort(options, list, file);
 
         var fact = $"The server lines differ from the cluster's member list: {string.Join("; ", differences)}.";
-        if (list is { IsReconfigured: true, IsRelocated: true })
-            return $"{fact} The server lines take precedence, because this server may be a copy. If they are correct, "
-                + "update the list with quorate members add. Otherwise correct them and restart the server.";
+        if (list.IsForeign)
+            return $"{fact} No address matches, so this server ignores the listed ones. If the cluster has moved, its leader will "
+                + "replace them. Otherwise correct the server lines and restart the server.";
         if (list.IsReconfigured)
             return $"{fact} The list takes precedence, because a reconfig has changed it. Correct the server lines or, if they are right, "
                 + "update the list with quorate members add.";
@@ -139,7 +139,7 @@ internal static class MemberListPorts
     }
 
     private static EnsembleMember? Own(ServerOptions options, MemberList? list) =>
-        list is { SetsAddresses: true } ? list.Members.FirstOrDefault(member => member.Id == options.Settings.Id) : null;
+        list is { IsReconfigured: true } ? list.Members.FirstOrDefault(member => member.Id == options.Settings.Id) : null;
 
     private static EnsembleMember? LineOf(ServerOptions options, ServerId id) =>
         options.Settings.Ensemble.FirstOrDefault(line => line.Id == id);

@@ -168,7 +168,7 @@ internal static class EnsembleRules
         var isApart = status.Members.Count == 0 || status.Missing is not null || status.Self is { NotReachedBy: [_, ..] };
         if (!isApart || listening is null || !IPAddress.IsLoopback(listening.Address))
             return null;
-        var host = list is { SetsAddresses: true } && status.Self is { } self ? HostName.Of(self.PeerAddress) : options.Peers?.Listen.Host;
+        var host = list is { IsReconfigured: true } && status.Self is { } self ? HostName.Of(self.PeerAddress) : options.Peers?.Listen.Host;
         if (host is null or "localhost" || IPAddress.IsValid(host))
             return null;
         return ProblemKinds.LoopbackName.At(

@@ -88,6 +88,11 @@ internal static class MemberRules
 
     private static Problem NotConnected(MemberStatus member, ServerStatus status)
     {
+        if (member.PeerAddress is "")
+            return Describe(
+                ProblemKinds.MemberUnreachable, member, "is not connected, and has had no address since the cluster moved.",
+                $"Remove it with quorate members remove {member.Id}, or pass its server line to quorate members add.");
+
         var why = member.UnreachableReason is null ? "" : $" ({member.UnreachableReason})";
         if (member.DialError is DialError.NoNameServer)
             return Describe(

@@ -47,7 +47,7 @@ internal sealed class Operator(ClientPlan plan, IActorPorts ports, ReconfigQueue
     {
         var role = change == MemberChange.Observe ? "observer" : "participant";
         var lines = Encoding.ASCII.GetBytes(string.Join(',', ids.Select(id =>
-            $"server.{id}={(change == MemberChange.Renew ? "" : $"10.0.0.{id}:2888:3888:{role};10.0.0.{id}:2181")}")));
+            $"server.{id}={(change == MemberChange.Renew ? "" : AddressesOf(reconfigs.LineOf(id), role))}")));
         checkers.Write($"the operator requests: {ScenarioValueText.Name(change)} {string.Join(',', ids)}.");
         var record = new Arena();
         var writer = new JuteWriter(record);
@@ -57,6 +57,8 @@ internal sealed class Operator(ClientPlan plan, IActorPorts ports, ReconfigQueue
         writer.Long(-1);
         SendRequest(OpCode.Reconfig, record.Written);
     }
+
+    private static string AddressesOf(EnsembleMember line, string role) => $"{line.PeerAddress}:{role};{line.ClientAddress}";
 
     protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {

@@ -17,7 +17,7 @@ internal sealed class ReconfigQueue(World world)
     private (ServerId Id, ulong DiskId) _leaving;   // the member whose disk is emptied after its removal
 
     /// <summary>Whether no changes are left.</summary>
-    public bool IsEmpty => _requested.Count == 0 && _required.Count == 0;
+    public bool IsEmpty => _requested.Count == 0 && _required.Count == 0 && world.Moves.NextChange() is null;
 
     /// <summary>Whether the change returned by <see cref="TryNext"/> must be repeated until it succeeds.</summary>
     public bool IsRequired => _required.Count > 0;
@@ -32,6 +32,9 @@ internal sealed class ReconfigQueue(World world)
             _requested.Enqueue((change, together));
     }
 
+    /// <summary>Returns the addresses with which the operator adds a server.</summary>
+    public EnsembleMember LineOf(ServerId id) => world.AddressBook.LineOf(id);
+
     /// <summary>Drops all changes that have not begun, at the end of the storm.</summary>
     public void DropPending() => _requested.Clear();
 
@@ -43,6 +46,8 @@ internal sealed class ReconfigQueue(World world)
     {
         if (_required.TryPeek(out var renewed) && renewed.Change == MemberChange.Renew && IsAccepted(renewed.Ids[0]))
             _required.Dequeue();
+        if (_required.Count == 0 && world.Moves.NextChange() is { } completion)
+            _required.Enqueue(completion);
         while (_required.Count == 0 && _requested.TryPeek(out var asked) && asked.Change is MemberChange.Replace or MemberChange.Renew)
         {
             _requested.Dequeue();

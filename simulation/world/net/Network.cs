@@ -59,7 +59,10 @@ internal sealed class Network
     /// <summary>Returns whether the network between two computers has no fault in either direction.</summary>
     public bool IsClear(int a, int b) =>
         !IsCutEitherWay(a, b) && !IsFiltered(a, b) && !IsClogged(a, b) && !IsClogged(b, a) && !IsDiverted(a, b) && !IsDiverted(b, a)
-        && !IsSlowed(a, b) && !IsSlowed(b, a);
+        && !IsSlowed(a, b) && !IsSlowed(b, a) && !LacksAddresses(a, b);
+
+    private bool LacksAddresses(int a, int b) =>
+        a < _members && b < _members && _world.AddressBook.MayStayApart(_world.Members[a], _world.Members[b]);
 
     public bool IsDiverted(int from, int to) => from < _members && to < _members && _diversions[from * _members + to] is not null;
 

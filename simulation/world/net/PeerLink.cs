@@ -26,6 +26,7 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
     private ulong _epoch;
     private bool _open;
     private bool _dialing;
+    private bool _lacksAddress;   // at the last attempt, neither member had the address of the other
     private int _suspensions;
 
     /// <summary>Whether both members have been told that the link is up.</summary>
@@ -99,6 +100,13 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
             ? TrueTime.Later(_lastArrival[1 - gone], network.Arrival(member.Node, _nodes[1 - gone], 0))
             : world.Now + DetectionDelay(gone);
         world.Events.Add(at, this, (int)EventKind.EndNoticed, _epoch);
+    }
+
+    /// <summary>Handles a change of the addresses that one of the members dials.</summary>
+    public void ContactsChanged()
+    {
+        if (_lacksAddress)
+            Redial();
     }
 
     /// <inheritdoc/>
@@ -179,10 +187,16 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
         world.Events.Add(world.Now + network.Between(_nodes[0], _nodes[1], BackoffMin, BackoffMax), this, (int)EventKind.Dial);
     }
 
-    /// <summary>Opens a connection if both members run and no direction is cut. Otherwise the next change of these tries again.</summary>
+    /// <summary>
+    /// Opens a connection if both members run, no direction is cut, and one has the address of the other. Otherwise the next change of
+    /// these tries again.
+    /// </summary>
     private void Dial()
     {
         if (_open || _suspensions > 0 || !Member(0).IsListening || !Member(1).IsListening || network.IsCutEitherWay(_nodes[0], _nodes[1]))
+            return;
+        _lacksAddress = other is null && !world.AddressBook.CanConnect(Member(0), Member(1));
+        if (_lacksAddress)
             return;
         if (other is not null)
         {

@@ -10,7 +10,7 @@ internal readonly record struct DiskReplacements(uint Count, WallTime Last)
 
 /// <summary>A member of the ensemble and its addresses. The kernel compares and stores addresses; only hosts parse them.</summary>
 /// <param name="Id">The id of the member.</param>
-/// <param name="PeerAddress">The address for other members; empty in an ensemble of one member.</param>
+/// <param name="PeerAddress">The address for other members; empty in an ensemble of one member, or if it is not known.</param>
 /// <param name="ClientAddress">The address for clients; empty if it is not known.</param>
 /// <param name="DiskId">
 /// The disk id with which the server is a member. A wiped disk has another disk id, and its votes and acknowledgements do not count

@@ -25,8 +25,6 @@ internal enum HardStateChange : byte
     Format,
     /// <summary>Nothing new. The write shows that the disk works.</summary>
     Probe,
-    /// <summary>The mark of a relocated server, or its removal.</summary>
-    Relocation,
     /// <summary>The mark of a disk that went back to an older copy.</summary>
     Outdated,
 }
@@ -79,16 +77,6 @@ internal sealed class HardState
         if (_unwritten is not null)
             _unwritten = _unwritten with { Ensemble = ensemble };
         Write(HardStateChange.FinalId, State with { Ensemble = ensemble }, effects);
-    }
-
-    /// <summary>Writes whether this server is relocated, unless the state says so already.</summary>
-    public void SetRelocated(bool isRelocated, Effects effects)
-    {
-        if (State.IsRelocated == isRelocated)
-            return;
-        if (_unwritten is not null)
-            _unwritten = _unwritten with { IsRelocated = isRelocated };
-        Write(HardStateChange.Relocation, State with { IsRelocated = isRelocated }, effects);
     }
 
     /// <summary>Records that the durable state already holds a change.</summary>

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 /// In a container, the container's own server line often has 0.0.0.0, the address to listen on. The member list needs an address that other
 /// members can use, and their configurations have it.
 /// </remarks>
-internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable links, Lifecycle lifecycle)
+internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable links, Lifecycle lifecycle, Contacts contacts)
 {
     /// <summary>The addresses of this member that others have sent, by the id of the sender.</summary>
     private readonly Member?[] _reportedAddresses = new Member?[byte.MaxValue + 1];
@@ -30,7 +30,7 @@ internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable li
     {
         var line = LineOf(to);
         var known = line is { PeerAddress.Length: > 0 }
-            ? new Member(to, line.PeerAddress, line.ClientAddress) : raft.Membership.Find(to);
+            ? new Member(to, line.PeerAddress, line.ClientAddress) : contacts.UsableList.Find(to);
         if (known is { PeerAddress.Length: > 0 })
             links.Send(to, PeerKind.Address, new Membership([known], []).Encode(), effects);
     }

@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Members;
 /// uses the same hello messages to find the ensemble again.
 /// </summary>
 internal sealed class Bootstrap(
-    ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers, Relocation relocation)
+    ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
 {
     private const string OnlyJoins = "Waiting for a cluster to accept this server. It will not bootstrap one: quorate.founders does "
         + "not exactly match the ids in its server lines. Only if no cluster exists yet, set that key on all servers and restart them.";
@@ -21,7 +21,6 @@ internal sealed class Bootstrap(
     private BootstrapAgreement? _agreement;   // null once this member belongs to an ensemble
     private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];   // by the last hello message of each server
     private readonly bool[] _hasInitialState = new bool[byte.MaxValue + 1];
-    private bool _hasMetRelocatedMember;   // a join offer always follows a hello
     private bool _hasLoggedDecline, _hasLoggedTwoStates, _hasLoggedOtherMembers, _hasLoggedAbandoned;
 
     /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
@@ -87,7 +86,7 @@ internal sealed class Bootstrap(
         Span<byte> body = stackalloc byte[BootstrapAgreement.HelloBytesMax];
         if (lifecycle.IsInEnsemble)
         {
-            new MemberHello(_raft.AnnouncedEnd, _raft.Membership, relocation.IsRelocated).Write(context.Links.Body);
+            new MemberHello(_raft.AnnouncedEnd, _raft.Membership).Write(context.Links.Body);
             context.Links.Send(to, PeerKind.Hello, context.Links.Body.Written, effects);
         }
         else if (context.HardState.IsDurable(HardStateChange.Start))
@@ -176,9 +175,8 @@ internal sealed class Bootstrap(
                 BootstrapHelloReceived(from, message.Sender.DiskId, hello, effects);
             return;
         }
-        if (MemberHello.Read(message.Body) is not { Membership: { } membership } ofMember)
+        if (MemberHello.Read(message.Body) is not { Membership: { } membership })
             return;
-        _hasMetRelocatedMember |= ofMember.IsRelocated;
         var isListed = membership.Find(_settings.Id)?.DiskId == context.HardState.State.DiskId;
         if (!isListed || !MayJoin(message.Sender.Ensemble, membership))
         {
@@ -195,7 +193,7 @@ internal sealed class Bootstrap(
     {
         _raft.RecordMembershipOf(from, hello.Membership ?? Membership.Empty);
         _raft.OnHello(from, message, hello.LogEnd, effects);
-        if (contacts.HasNoLeader && hello is { IsRelocated: false, Membership: { } heard } && _raft.Recognizes(from, message.Sender))
+        if (contacts.HasNoLeader && hello.Membership is { } heard && _raft.Recognizes(from, message.Sender))
             contacts.Heard(heard);
         if (EnsembleId.IsProvisional(message.Sender.Ensemble) && !_raft.IsProvisional)
             SendHello(from, effects);   // the sender accepts the final id only after a hello, and may have missed the first hello
@@ -293,8 +291,7 @@ internal sealed class Bootstrap(
 
     private void Decline(ServerId from, Membership membership)
     {
-        if (!_hasMetRelocatedMember)
-            contacts.Add(membership);
+        contacts.Add(membership);
         if (membership.Find(_settings.Id)?.DiskId == 0)
             return;   // the leader is about to append the disk id
         var howToAdd = _settings.MembersFile is { } file
@@ -327,11 +324,7 @@ internal sealed class Bootstrap(
         // A recorded wait for an initial state that was never announced does not count.
         var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
         // A restored state keeps its version, even if another member does not support it.
-        var state = context.HardState.State with
-        {
-            Format = Math.Max(format, context.HardState.State.Format),
-            IsRelocated = _hasMetRelocatedMember,
-        };
+        var state = context.HardState.State with { Format = Math.Max(format, context.HardState.State.Format) };
         context.HardState.Write(
             HardStateChange.Ensemble,
             state with { Ensemble = ensemble, Term = term, Membership = membership.Encode(), RepairTarget = waitsFor },
@@ -380,7 +373,6 @@ internal sealed class Bootstrap(
                 RepairTarget = state.RepairTarget,
             },
             context.Now);
-        relocation.Update(effects);   // the first hello needs the result
         for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
             LinkChanged(peer, isUp: true, effects);
         _raft.Tick(context.Now, effects);

@@ -5,22 +5,14 @@ namespace Quorate.Kernel.Members;
 /// <summary>The hello message of a server that belongs to a cluster.</summary>
 /// <param name="LogEnd">The sender's <see cref="Raft.AnnouncedEnd"/>: 8 bytes, little-endian.</param>
 /// <param name="Membership">The newest membership in its log; null if a received one is malformed.</param>
-/// <param name="IsRelocated">Whether the addresses in it may be those of another cluster. Only then does a last byte follow.</param>
-internal readonly record struct MemberHello(LogIndex LogEnd, Membership? Membership, bool IsRelocated)
+internal readonly record struct MemberHello(LogIndex LogEnd, Membership? Membership)
 {
-    private const byte RelocatedMark = 1;
-
     /// <summary>Reads the body of a message; returns null if it is too short.</summary>
     public static MemberHello? Read(ReadOnlySpan<byte> body)
     {
         if (!BinaryPrimitives.TryReadUInt64LittleEndian(body, out var logEnd))
             return null;
-        var rest = body[sizeof(ulong)..];
-        if (Membership.TryDecode(rest, out var membership))
-            return new(new(logEnd), membership, IsRelocated: false);
-        if (rest is [.. var encoded, RelocatedMark] && Membership.TryDecode(encoded, out membership))
-            return new(new(logEnd), membership, IsRelocated: true);
-        return new(new(logEnd), Membership: null, IsRelocated: false);
+        return new(new(logEnd), Membership.TryDecode(body[sizeof(ulong)..], out var membership) ? membership : null);
     }
 
     /// <summary>Replaces the content of a buffer by the body of the message.</summary>
@@ -29,7 +21,5 @@ internal readonly record struct MemberHello(LogIndex LogEnd, Membership? Members
         body.Clear();
         BinaryPrimitives.WriteUInt64LittleEndian(body[body.Reserve(sizeof(ulong))], LogEnd.Value);
         body.Append(Membership!.Encode());
-        if (IsRelocated)
-            body.Append([RelocatedMark]);
     }
 }

@@ -6,16 +6,13 @@ internal sealed class MembershipParts
     public MembershipParts(ServerContext context, Lifecycle lifecycle, ProposalParts proposals)
     {
         NonMembers = new(context.Raft, context.Links, context.Clock, lifecycle);
-        Relocation = new(context, lifecycle);
-        Contacts = new(context, lifecycle, proposals.PendingReconfig, Relocation);
-        var addresses = new AddressExchange(context.Settings, context.Raft, context.Links, lifecycle);
+        Contacts = new(context, lifecycle, proposals.PendingReconfig);
+        var addresses = new AddressExchange(context.Settings, context.Raft, context.Links, lifecycle, Contacts);
         Reconfigurer = new(context, lifecycle, proposals.PendingReconfig, proposals.Proposer, NonMembers, Contacts, addresses);
-        Bootstrap = new(context, lifecycle, Contacts, addresses, NonMembers, Relocation);
+        Bootstrap = new(context, lifecycle, Contacts, addresses, NonMembers);
     }
 
     public NonMembers NonMembers { get; }
-
-    public Relocation Relocation { get; }
 
     public Contacts Contacts { get; }
 

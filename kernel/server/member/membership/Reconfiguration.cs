@@ -144,6 +144,8 @@ internal sealed class Reconfiguration
         var clients = new List<string>();
         foreach (var (_, server) in _servers)
         {
+            if (server.Member.PeerAddress.Length == 0)
+                continue;   // a move has left this member without an address
             var (host, peerPort, electionPort) = Parts(server.Member.PeerAddress);
             if (!places.Add($"{host}:{peerPort}") || (electionPort != peerPort && !places.Add($"{host}:{electionPort}")))
                 conflict = $"server.{server.Member.Id}={server.Member.PeerAddress} has the same port as another member on this host. "

@@ -55,7 +55,7 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
         foreach (var member in membership.Members)
         {
             if (member.PeerAddress.Length == 0)
-                continue;   // the member of an ensemble of one
+                continue;   // the only member, or one that a move has left behind
             text.Append(Prefix).Append(member.Id).Append('=').Append(member.PeerAddress);
             text.Append(membership.IsObserver(member.Id) ? ":observer" : ":participant");
             if (hasClientAddresses)

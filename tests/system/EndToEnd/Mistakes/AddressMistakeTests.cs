@@ -130,8 +130,6 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         for (var id = 1; id <= 3; id++)
             await _operator[id].Stop();
         await _operator.StartThree();
-        await _operator.Until(async () => (await _operator[1].Status()).Leader is not null);
-        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], ["members", "add", .. lines, "--wait", "120"])).Code);
         await _operator.Recovers(at: 1);
     }
 

@@ -11,7 +11,7 @@ internal sealed class MemberMachine : IAsyncDisposable
     public const string SecretKey = "quorate.peerSecret", Secret = "the-secret-of-all-members";
 
     private readonly IReadOnlyList<MemberMachine> _all;
-    private readonly int _peerPort = ServerProcess.FreePort(), _electionPort = ServerProcess.FreePort();
+    private int _peerPort = ServerProcess.FreePort(), _electionPort = ServerProcess.FreePort();
     private RunningServer? _running;
 
     public MemberMachine(int id, IReadOnlyList<MemberMachine> all)
@@ -120,6 +120,13 @@ internal sealed class MemberMachine : IAsyncDisposable
             _running = null;
             await running.DisposeAsync();
         }
+    }
+
+    /// <summary>Stops the server, and gives it other ports, as if its data directory were moved to another machine.</summary>
+    public async Task Move()
+    {
+        await Stop();
+        (_peerPort, _electionPort, ClientPort) = (ServerProcess.FreePort(), ServerProcess.FreePort(), ServerProcess.FreePort());
     }
 
     /// <summary>Stops the server, and removes everything but myid from its data folder.</summary>

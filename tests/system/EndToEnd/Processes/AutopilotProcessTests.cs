@@ -80,6 +80,45 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         await AwaitProblem("is not being applied");
     }
 
+    [Fact(Timeout = 600_000)]
+    public async Task A_cluster_that_has_grown_is_moved_and_then_restored_as_the_guides_say()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        WriteCertificates();
+        await Scale(1);
+        await Scale(3);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--dir", _servers[0].Data)).Code);
+
+        await StopAll();
+        for (var id = 1; id <= 3; id++)
+            _lines[id - 1] = $"server.{id}=localhost:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
+        await StartAll(_lines[..3]);
+        var config = await QuorateProcess.Run(cancel, "get", "/zookeeper/config", "--dir", _servers[0].Data);
+        Assert.All(_lines[..3], line => Assert.Contains(line, config.Output, StringComparison.Ordinal));
+
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", _servers[0].Data, "--to", _files["backup"])).Code);
+        await StopAll();
+        _servers.ForEach(static server => server.Wipe());
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", _files["backup"], "--to", _servers[1].Data, "--no-wait")).Code);
+        await StartAll(["quorate.founders=1,2,3", .. _lines[..3]]);
+        await Until(async () => (await QuorateProcess.Run(cancel, "get", "/kept", "--dir", _servers[2].Data)).Output.Trim() == "yes");
+    }
+
+    private async Task StopAll()
+    {
+        foreach (var server in _servers)
+            await server.Terminate(Cancel);
+    }
+
+    /// <summary>Starts all servers with a file of members, and waits until the cluster is healthy.</summary>
+    private async Task StartAll(string[] file)
+    {
+        WriteFiles(file);
+        for (var id = 1; id <= _servers.Count; id++)
+            Launch(id);
+        await Until(async () => (await QuorateProcess.Run(Cancel, "status", _servers[0].Data, "--changing", "certificates")).Code == 0);
+    }
+
     private async Task RestartSecond()
     {
         await _servers[1].Kill();

@@ -1,0 +1,34 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// The rule by which a server notices that its cluster has moved, or that it is a clone whose original may still run at the listed
+/// addresses (docs/design/membership.md#moves-and-clones).
+/// </summary>
+internal static class ForeignListRule
+{
+    /// <summary>
+    /// Returns whether a member list has addresses, but no member has the one in its server line. A server without its own line finds no
+    /// list foreign.
+    /// </summary>
+    public static bool IsForeign(Settings settings, IReadOnlyList<Member> members)
+    {
+        var hasOwnLine = settings.Ensemble.Count > 0 && !settings.IsOwnLineStored;
+        var hasAddresses = members.Exists(static member => member.PeerAddress.Length > 0);
+        return hasOwnLine && hasAddresses && !members.Exists(HasAddressOfLine);
+
+        bool HasAddressOfLine(Member member) =>
+            settings.Ensemble.Exists(line => line.Id == member.Id && IsSame(line.PeerAddress, member.PeerAddress));
+    }
+
+    /// <summary>Compares hosts and peer ports. An empty address stands for a wildcard, and equals none.</summary>
+    private static bool IsSame(string one, string other) =>
+        one.Length > 0 && EndpointOf(one).Equals(EndpointOf(other), StringComparison.OrdinalIgnoreCase);
+
+    private static string EndpointOf(string address)
+    {
+        var host = HostName.Of(address);
+        return address[host.Length..].Split(':') is [_, var peerPort, ..] ? $"{host.TrimEnd('.')}:{peerPort}" : address;
+    }
+}
