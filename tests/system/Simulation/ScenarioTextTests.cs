@@ -82,6 +82,7 @@ public class ScenarioTextTests
             Expectations = [],
             Core = [],
             Priorities = parsed.Priorities,
+            Lines = parsed.Lines,
             Zones = parsed.Zones,
             Links = parsed.Links,
             Settings = parsed.Settings,
@@ -94,6 +95,7 @@ public class ScenarioTextTests
         Assert.Equal(scenario.Limits, parsed.Limits);
         Assert.Equivalent(scenario.NextSettings ?? scenario.Settings, parsed.NextSettings ?? parsed.Settings, strict: true);
         Assert.Equal(scenario.NextLimits ?? scenario.Limits, parsed.NextLimits ?? parsed.Limits);
+        Assert.Equal(scenario.Lines, parsed.Lines);
         Assert.Equal(scenario.Zones, parsed.Zones);
         Assert.Equal(scenario.Links, parsed.Links);
         Assert.Equal(scenario.Core, parsed.Core);
