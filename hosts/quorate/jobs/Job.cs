@@ -155,6 +155,8 @@ internal sealed class Job : IAsyncDisposable
             _ready.SetResult();
         else if (message is ["listing", var action])
             Listing?.Invoke(Enum.Parse<JobAction>(action));
+        else if (message is ["received", var signal])
+            InterruptSignal.Received(JobLink.Number(signal));
         else if (message is ["ended", var code, var wasStopped, var at])
             _ended.SetResult((JobLink.Number(code), bool.Parse(wasStopped), JobLink.Time(at)));
         else

@@ -180,14 +180,20 @@ internal sealed class JobGuard : IDisposable
     private void RecordSignalsToGroup(ulong set)
     {
         foreach (var signal in _control.TakeSignals())
+        {
+            var isIgnoredByCaller = (UnixProcess.SignalsOf("self", "SigIgn") & UnixProcess.SetOf(signal)) != 0;
+            // The holder's own handler runs on another thread, and the program can die of the signal first.
+            if (!isIgnoredByCaller)
+                _holder.Send("received", signal);
             // The holder does not report what the caller ignores, as after & in a script. The program may have a handler all the same.
-            if (_start.IsApart && (UnixProcess.SignalsOf("self", "SigIgn") & UnixProcess.SetOf(signal)) != 0)
+            if (_start.IsApart && isIgnoredByCaller)
                 Apply(JobAction.PassToGroup, signal);
             else if ((set & UnixProcess.SetOf(signal)) != 0)
             {
                 _copies.ReachedGroup(signal, JobLink.Now);
                 _tree?.Reached(_group, signal);
             }
+        }
     }
 
     private void Apply(JobAction action, int signal)

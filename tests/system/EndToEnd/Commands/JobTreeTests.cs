@@ -277,6 +277,13 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         companion=$(pgrep -g $! -x job-signals); kill -PIPE -- -$!; kill -USR1 $!; read <up; state $companion; kill $!; wait
         """));
 
+    /// <summary>As if quorate had not noticed its own copy yet. xargs exits with 125 only if a signal has killed its command.</summary>
+    [Fact]
+    public async Task Quorate_dies_of_a_signal_to_the_group_that_ends_the_program_first() => Assert.Equal("125", await shell.Run("""
+        set -m; xargs $LOCK sh -c 'echo $$ >up; exec sleep 600' </dev/null 2>/dev/null & set +m; read program <up
+        kill $(pgrep -g $! -x job-signals) $program; wait $!; echo $?
+        """));
+
     /// <summary>The program is in a cgroup below that one, so the signal has to be passed on.</summary>
     [Fact]
     public async Task A_signal_to_all_processes_in_the_cgroup_of_quorate_reaches_the_program()
