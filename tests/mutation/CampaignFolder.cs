@@ -23,10 +23,10 @@ internal sealed class CampaignFolder(string path)
         File.Delete(Plan);
         File.Delete(Journal);
         File.Delete(Report);
+        foreach (var file in Directory.GetFiles(AppContext.BaseDirectory, "*.dll"))
+            Copy(AppContext.BaseDirectory, file);
         foreach (var file in Directory.GetFiles(builtTests, "*", SearchOption.AllDirectories))
             Copy(builtTests, file);
-        Copy(AppContext.BaseDirectory, OwnProgram);
-        Copy(AppContext.BaseDirectory, typeof(Simulation.Swarm).Assembly.Location);
     }
 
     public void Save(Campaign campaign) => File.WriteAllText(Plan, JsonSerializer.Serialize(campaign));

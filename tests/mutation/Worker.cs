@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Reflection;
+using System.Runtime.Loader;
 using System.Text.Json;
 using Quorate.Simulation;
 
@@ -12,6 +14,7 @@ internal static class Worker
     /// <summary>Answers each request on the standard input, until that ends.</summary>
     public static int Serve(string mutantCount)
     {
+        AssemblyLoadContext.Default.Resolving += LoadUnlisted;
         var count = int.Parse(mutantCount, CultureInfo.InvariantCulture);
         var answers = Console.Out;
         Console.SetOut(TextWriter.Null);
@@ -28,6 +31,13 @@ internal static class Worker
         foreach (var name in UnitTests.Names)
             Console.WriteLine(name);
         return 0;
+    }
+
+    /// <summary>Loads the simulator and its libraries, which the dependency manifest of the kernel's tests does not list.</summary>
+    private static Assembly? LoadUnlisted(AssemblyLoadContext context, AssemblyName name)
+    {
+        var file = Path.Combine(AppContext.BaseDirectory, $"{name.Name}.dll");
+        return File.Exists(file) ? context.LoadFromAssemblyPath(file) : null;
     }
 
     private static string? Run(Trial trial)
