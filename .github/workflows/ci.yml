@@ -36,6 +36,12 @@ jobs:
         # As on a developer's machine. CI=true selects the full run, which needs Debian's packages.
         env:
           CI: "false"
+      - run: dotnet test tests/integrations -c Release
+        env:
+          CI: "false"
+      - run: dotnet test tests/coyote -c Release
+        env:
+          CI: "false"
       - run: dotnet test hosts/samples/Shop.Tests -c Release
         env:
           CI: "false"

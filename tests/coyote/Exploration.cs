@@ -34,7 +34,7 @@ internal static class Exploration
             .WithTelemetryEnabled(false)
             .WithVerbosityEnabled(VerbosityLevel.None)
             .WithTestingIterations(schedules)
-            .WithRandomGeneratorSeed(1)
+            .WithRandomGeneratorSeed(race == Race.None ? (uint)TestSeed.Value : 1)   // a planted race is known to show at seed 1
             .WithMaxSchedulingSteps(5_000)
             // This limits the real time of a schedule, which on a busy machine says nothing. Coyote detects deadlocks at once.
             .WithDeadlockTimeout((uint)StandstillTimeout.TotalMilliseconds)
