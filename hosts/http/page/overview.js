@@ -33,7 +33,9 @@ function healthOf(status) {
   const serving = status.members.filter(member => member.isConnected && member.mode).length;
   if (status.failuresSurvived === undefined)
     return verdict('bad', 'Unavailable', 'This member cannot reach a Raft leader with a majority.');
-  const text = status.members.length === 1 ? 'This is a standalone server.' : `${serving} of ${status.members.length} members are serving.`;
+  const text = status.members[0]?.mode === 'standalone'
+    ? 'This is a standalone server.'
+    : `${serving} of ${status.members.length} members are serving.`;
   return status.problems.length === 0 ? verdict('good', 'Healthy', text) : verdict('warn', 'Needs attention', text);
 }
 

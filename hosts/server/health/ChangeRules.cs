@@ -14,7 +14,7 @@ internal sealed record ChangeObstacle(string Detail, string NextStep = "")
 /// <summary>The rules for adding, removing and replacing members.</summary>
 internal static class ChangeRules
 {
-    private const string IfAlone = "If that shows a standalone server whose data you do not need, "
+    private const string IfAlone = "If that shows it as the only member, and you do not need its data, "
         + "start it with an empty data directory and server lines for all members.";
 
     public static readonly ChangeObstacle TooFewVoters =

@@ -159,7 +159,7 @@ internal static class EnsembleRules
             return null;
         return ProblemKinds.SingleServerData.At(
             status.Id,
-            "This server is running standalone despite its server lines, because its data comes from a standalone server.",
+            "This server is the only member despite its server lines, because its data comes from a standalone server.",
             "To grow a cluster from its data, start the others as new servers, and add them: quorate members add");
     }
 

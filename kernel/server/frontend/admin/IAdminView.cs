@@ -17,7 +17,7 @@ internal interface IAdminView
     string? Missing { get; }
     /// <summary>The server's mode: standalone, leader, follower, observer or read-only.</summary>
     string Mode { get; }
-    /// <summary>The status of this member in its ensemble; null in an ensemble of one member.</summary>
+    /// <summary>The status of this member in its ensemble; null on a standalone server.</summary>
     EnsembleStatus? Ensemble { get; }
     /// <summary>The disks of the present members that the autopilot has replaced; null without an autopilot.</summary>
     long? ReplacedDisks { get; }

@@ -30,12 +30,12 @@ internal sealed class AdminView(
     /// <inheritdoc/>
     public string Mode =>
         lifecycle.IsReadOnly ? "read-only"
-        : _raft.IsAlone ? "standalone"
+        : IsStandalone ? "standalone"
         : _raft.Role == Role.Leader ? "leader"
         : _raft.IsVoter ? "follower" : "observer";
 
     /// <inheritdoc/>
-    public EnsembleStatus? Ensemble => _raft.IsAlone ? null : DescribeEnsemble();
+    public EnsembleStatus? Ensemble => IsStandalone ? null : DescribeEnsemble();
 
     /// <inheritdoc/>
     public long? ReplacedDisks
@@ -102,6 +102,9 @@ internal sealed class AdminView(
 
     /// <inheritdoc/>
     public long TraceMask { get; set; } = 306;
+
+    /// <summary>Whether this server is the only member, and has no server lines by which others could join it.</summary>
+    private bool IsStandalone => _raft.IsAlone && context.Settings.Ensemble.Count == 0;
 
     /// <summary>Begins to count the uptime.</summary>
     public void Start() => _startedAt = context.Now.Instant;

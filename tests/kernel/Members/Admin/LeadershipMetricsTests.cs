@@ -32,5 +32,21 @@ public class LeadershipMetricsTests
         }
     }
 
+    [Fact]
+    public void The_only_member_of_a_cluster_that_others_can_join_is_a_leader()
+    {
+        using var trio = new MemoryTrio(settings: new() { Ensemble = [new(new(1), "member-1:2888:3888")] }, members: 1);
+        var admin = trio.Leader.Server.Admin;
+        Assert.Equal(("leader", 1), (admin.Mode, admin.Ensemble?.Voters));
+    }
+
+    [Fact]
+    public void A_server_without_server_lines_is_standalone()
+    {
+        using var trio = new MemoryTrio(members: 1);
+        Assert.Equal("standalone", trio.Leader.Server.Admin.Mode);
+        Assert.Null(trio.Leader.Server.Admin.Ensemble);
+    }
+
     private static LatencySummary Elections(MemoryMember member) => member.Server.Admin.Statistics.Elections.Summary();
 }

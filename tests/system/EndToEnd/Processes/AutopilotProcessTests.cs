@@ -175,7 +175,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         for (var id = 1; id <= running; id++)
             WriteFile(id, members);
         foreach (var server in _servers.Take(members))
-            await AwaitMetric(server, members == 1 ? "standalone" : $"zk_quorum_size\t{members}\n");
+            await AwaitMetric(server, $"zk_quorum_size\t{members}\n");
         foreach (var server in _servers.Take(members))
             await AwaitMetric(server, "zk_autopilot_pending_members\t0\n");
     }
