@@ -8,6 +8,10 @@ internal static class MembersCommand
 {
     private const int ChangeSeconds = 15, ReplaceSeconds = 600;
 
+    /// <summary>A shell cuts a line without quotes at its semicolon, so the port may be missing by mistake.</summary>
+    private const string AddressesHidden = "That line has no client port, so /zookeeper/config no longer lists any client addresses. "
+        + "To list them again, repeat the command with ;CLIENTPORT, and quote the line.";
+
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200), QuietFor = TimeSpan.FromSeconds(2);
 
     public static Command Command() => new(
@@ -40,7 +44,7 @@ internal static class MembersCommand
     {
         var lines = new Argument<string[]>("LINE")
         {
-            Description = "The new member's server line, in quotes, such as \"server.4=host4:2888:3888;2181\"",
+            Description = "The new member's server line as in zoo.cfg, in quotes, such as \"server.4=host4:2888:3888;2181\"",
             Arity = ArgumentArity.OneOrMore,
         };
         var wait = RunningMember.Wait("How long to wait for the new server to respond and catch up.", ChangeSeconds);
@@ -109,7 +113,8 @@ internal static class MembersCommand
     private static EnsembleServer LineOf(ServerSpec server)
     {
         var role = server.IsObserver ? ":observer" : "";
-        return new(server.Member.Id.Value, $"{server.Member.PeerAddress}{role};{server.Member.ClientAddress}");
+        var clients = HasClientPort(server) ? $";{server.Member.ClientAddress}" : "";
+        return new(server.Member.Id.Value, $"{server.Member.PeerAddress}{role}{clients}");
     }
 
     /// <summary>Puts lines into the member list. Returns why that is not possible now; null if it is done.</summary>
@@ -131,6 +136,8 @@ internal static class MembersCommand
 
     private static int IdOf(ServerSpec server) => server.Member.Id.Value;
 
+    private static bool HasClientPort(ServerSpec server) => server.Member.ClientAddress is not "";
+
     /// <summary>Tries the address of a line, and asks the server there. Returns why the line must not be added; null if it may.</summary>
     private static async Task<ChangeObstacle?> FindObstacle(
         RunningMember member, ServerStatus status, ServerSpec line, CancellationToken cancel)
@@ -138,7 +145,7 @@ internal static class MembersCommand
         var server = line.Member;
         if (ChangeRules.IsUselessToOthers(status, server.PeerAddress))
             throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Specify a host they can reach: "
-                + $"{Wording.CommandToAdd(server.Id.Value, line.IsObserver)}");
+                + $"{Wording.CommandToAdd(server.Id.Value, line.IsObserver, HasClientPort(line))}");
 
         var listed = ChangeRules.Find(status, server);
         var failure = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
@@ -230,6 +237,8 @@ internal static class MembersCommand
 
         var clients = server.Member.ClientAddress;
         var text = $"Server {server.Member.Id} is a member. Add {line} to every member's configuration.";
+        if (!HasClientPort(server))
+            return ChangeRules.PublishesClientAddresses(before) ? $"{text} {AddressesHidden}" : text;
         if (!isOnlySecure && hasPortKeys)
             text += $" That server needs clientPort={ChangeRules.PortOf(clients)}.";
         if (!isOnlySecure && !hasPortKeys)
@@ -312,8 +321,8 @@ internal static class MembersCommand
         const string Remedy =
             "To replace its disk, stop it, then start it with an empty data directory and the server lines of all members.";
         if (status.Members.FirstOrDefault(listed => listed.Id == id) is not { } replaced)
-            throw new ArgumentException(
-                $"Server {id} is not a member. To add it as a voter: {Wording.CommandToAdd(id, isObserver: false)}");
+            throw new ArgumentException($"Server {id} is not a member. To add it as a voter: "
+                + Wording.CommandToAdd(id, isObserver: false, ChangeRules.PublishesClientAddresses(status)));
         if (replaced.HasOtherEnsemble)
             throw new ArgumentException($"Member {id} is running with data from another cluster. {Remedy}");
         if (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false })
@@ -427,20 +436,12 @@ internal static class MembersCommand
     private static ServerSpec Parse(string line)
     {
         if (ServerSpec.Parse(line, out var server) != ErrorCode.Ok)
-            throw new ArgumentException(ExplainBadLine(line));
+            throw new ArgumentException(
+                $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT[;CLIENTPORT]\"");
         if (HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)))
             throw new ArgumentException($"{line} uses a wildcard address. Specify a host that the other members can reach: "
-                + Wording.CommandToAdd(IdOf(server), server.IsObserver));
+                + Wording.CommandToAdd(IdOf(server), server.IsObserver, HasClientPort(server)));
         return server;
-    }
-
-    private static string ExplainBadLine(string line)
-    {
-        var lacksOnlyClientPort = ServerSpec.Parse($"{line};1", out _) == ErrorCode.Ok;
-        if (lacksOnlyClientPort)
-            return $"{line} has no client port. If the server has only a secureClientPort, use that. "
-                + $"Add the port, and quote the line because of the semicolon: quorate members add \"{line};CLIENTPORT\"";
-        return $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
     }
 
     /// <summary>The result of an attempt to change the members.</summary>

@@ -152,9 +152,10 @@ internal sealed class StatusCollector(
 
     private static Problem? FindOutdatedLines(ServerOptions next, MemberList? list)
     {
-        if (next.Peers is null || list is null || MemberListPorts.Disagreement(next, list) is not { } disagreement)
+        if (next.Peers is null || list is null)
             return null;
-        return SettingRules.LinesDiffer(disagreement);
+        var disagreement = MemberListPorts.Disagreement(next, list) ?? MemberListPorts.UnwantedClientAddresses(next, list);
+        return disagreement is null ? null : SettingRules.LinesDiffer(disagreement);
     }
 
     /// <summary>Removes what only members may know of each other, such as the hashes of secrets.</summary>

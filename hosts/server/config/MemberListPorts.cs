@@ -86,6 +86,16 @@ internal static class MemberListPorts
             + "They do not change membership or roles; for that, use quorate members add and quorate members remove.";
     }
 
+    /// <summary>Says that clients get addresses which the server lines leave out on purpose, and what to do; null if they do not.</summary>
+    public static string? UnwantedClientAddresses(ServerOptions options, MemberList list)
+    {
+        var arePublished = list.IsReconfigured && list.Members.All(static member => member.ClientAddress is not "");
+        if (!arePublished || options.Settings.Ensemble.Any(static line => line.ClientAddress is not ""))
+            return null;
+        return "The server lines have no client addresses, but the member list does, and Curator connects to those. "
+            + "To remove them, pass the server lines to quorate members add.";
+    }
+
     private static string? DescribeOtherClientPort(ServerOptions options, MemberList list, string file)
     {
         if (Clients(options, list) is not { } used || used.Port == options.Clients!.Port)

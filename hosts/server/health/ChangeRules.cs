@@ -154,6 +154,8 @@ internal static class ChangeRules
         var host = Find(status, server)?.Host;
         if (host is null && status.Upgrade is { IsMixed: false })
             return new($"Member {server.Id} has not reported its disk and port status.", "Run quorate status on its machine.");
+        if (server.ClientAddress is "")
+            return null;
         if (host?.ListensAt(server.ClientAddress) == false)
             return new($"Member {server.Id} is not listening for clients at {server.ClientAddress}.", ReportOf(host));
         if (host is { Clients: null, SecureClients: { } secure } && PortOf(secure) != PortOf(server.ClientAddress))
@@ -171,12 +173,8 @@ internal static class ChangeRules
             if (host.Clients is not null && !MemberListPorts.IsBoundAt(host.Clients, member.ClientAddress))
                 continue;
 
-            // Until the first reconfig, a line need not have a client port.
-            var clients = member.ClientAddress;
-            if (clients is "")
-                clients = host.Clients?.Replace("*", "0.0.0.0", StringComparison.Ordinal) ?? next.ClientAddress;
-            var former = next with { PeerAddress = member.PeerAddress, ClientAddress = clients };
-            if (former != next && clients is not "")
+            var former = next with { PeerAddress = member.PeerAddress, ClientAddress = member.ClientAddress };
+            if (former != next)
                 yield return new(former, member.IsObserver);
         }
     }
@@ -184,6 +182,9 @@ internal static class ChangeRules
     /// <summary>Returns the member with the id of a server; null if there is none.</summary>
     public static MemberStatus? Find(ServerStatus status, Member server) =>
         status.Members.FirstOrDefault(member => member.Id == server.Id.Value);
+
+    /// <summary>Whether /zookeeper/config has client addresses, which Curator uses instead of its connection string.</summary>
+    public static bool PublishesClientAddresses(ServerStatus status) => status.Members.All(static member => member.ClientAddress is not "");
 
     public static string PortOf(string address) => address.Split(':')[^1];
 

@@ -202,9 +202,10 @@ internal static class EnsembleRules
 
     private static Problem NotAMember(ServerStatus status)
     {
+        var command = Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver, ChangeRules.PublishesClientAddresses(status));
         var nextStep = status.MembersFile is { } file
             ? $"Stop it, or add its line to {file} on all members."
-            : $"Stop it, or add it by running this on a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}";
+            : $"Stop it, or add it by running this on a member: {command}";
         return ProblemKinds.NotAMember.At(status.Id, "This server is not a member of the cluster and is not serving clients.", nextStep);
     }
 

@@ -15,10 +15,11 @@ internal static class Wording
     public const string AskItsMachine = "If this persists, run quorate status on its machine.";
 
     /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>
-    public static string CommandToAdd(int id, bool isObserver)
+    public static string CommandToAdd(int id, bool isObserver, bool hasClientPort)
     {
         var role = isObserver ? ":observer" : "";
-        return $"quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT{role};CLIENTPORT\"";
+        var clients = hasClientPort ? ";CLIENTPORT" : "";
+        return $"quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT{role}{clients}\"";
     }
 
     /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>

@@ -108,6 +108,8 @@ public class ReconfigurationTests
     [InlineData("server.4=host4:2888:3888;2181", "host4:2888:3888", "0.0.0.0:2181", false)]
     [InlineData("server.4=host4:2888:3888:participant;10.0.0.4:2181", "host4:2888:3888", "10.0.0.4:2181", false)]
     [InlineData(" server.4 = [fe80::1]:2888:3888:Observer;[::]:2181 ", "[fe80::1]:2888:3888", "[::]:2181", true)]
+    [InlineData("server.4=host4:2888:3888", "host4:2888:3888", "", false)]
+    [InlineData("server.4=[fe80::1]:2888:3888:observer", "[fe80::1]:2888:3888", "", true)]
     public void A_server_line_gives_the_addresses_of_a_member(string line, string peer, string client, bool isObserver)
     {
         Assert.Equal(ErrorCode.Ok, ServerSpec.Parse(line, out var spec));
@@ -125,6 +127,14 @@ public class ReconfigurationTests
     [InlineData("weight.4=1")]
     [InlineData("")]
     public void An_invalid_line_is_a_bad_argument(string line) => Assert.Equal(ErrorCode.BadArguments, ServerSpec.Parse(line, out _));
+
+    [Fact]
+    public void A_configuration_without_client_addresses_can_be_sent_back()
+    {
+        var text = Encoding.UTF8.GetString(ServerSpec.Lines(new([At(1), At(2) with { ClientAddress = "" }], [At(7)])));
+        Assert.DoesNotContain(';', text);
+        Assert.Equal("1 2 (7)", Outcome(members: text));
+    }
 
     [Fact]
     public void The_lines_of_a_configuration_can_be_parsed_again()

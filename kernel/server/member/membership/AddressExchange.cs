@@ -54,10 +54,12 @@ internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable li
             return member;
         var reported = line.PeerAddress.Length == 0 ? ReportedAddress(member.PeerAddress) : null;
         var client = line.ClientAddress.Length > 0 ? line.ClientAddress : reported?.ClientAddress ?? "";
+        // Lines may each have only their own client address. If none has one, the operator keeps these addresses from clients.
+        var keepsListedClient = client.Length == 0 && settings.Ensemble.Exists(static other => other.ClientAddress.Length > 0);
         return member with
         {
             PeerAddress = reported?.PeerAddress ?? (line.PeerAddress.Length > 0 ? line.PeerAddress : member.PeerAddress),
-            ClientAddress = client.Length > 0 ? client : member.ClientAddress,
+            ClientAddress = keepsListedClient ? member.ClientAddress : client,
         };
     }
 

@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>A member in ZooKeeper's notation: server.N=host:peerPort:electionPort[:role];[address:]clientPort.</summary>
+/// <summary>A member in ZooKeeper's notation: server.N=host:peerPort:electionPort[:role][;[address:]clientPort].</summary>
 /// <param name="Member">The id and the addresses. The notation has no disk id.</param>
 /// <param name="IsObserver">Whether the member is an observer.</param>
 internal readonly record struct ServerSpec(Member Member, bool IsObserver)
@@ -24,8 +24,10 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
         if (error != ErrorCode.Ok)
             return error;
         var sides = text[(equals + 1)..].Trim().Split(';');
-        if (key[..(dot + 1)] != Prefix || sides.Length != 2
-            || !TryParseMember(sides[0], out var peer, out var isObserver) || !TryParseClient(sides[1], out var client))
+        if (key[..(dot + 1)] != Prefix || sides.Length > 2 || !TryParseMember(sides[0], out var peer, out var isObserver))
+            return ErrorCode.BadArguments;
+        var client = "";
+        if (sides.Length == 2 && !TryParseClient(sides[1], out client))
             return ErrorCode.BadArguments;
         spec = new(new(id, peer, client), isObserver);
         return ErrorCode.Ok;

@@ -70,6 +70,23 @@ public sealed class OwnAddressTests
     }
 
     [Theory]
+    [InlineData(false, ""), InlineData(true, "0.0.0.0:2181")]
+    public void Client_addresses_leave_the_list_when_no_server_line_has_one(bool keepsOwn, string expected)
+    {
+        var world = Found(static (_, line) => line with { ClientAddress = "0.0.0.0:2181" });
+        world.Elect(2);
+        world.End(1, keeps: null);
+        var lines = world[1].Settings.Ensemble.Select(line => keepsOwn && line.Id.Value == 1 ? line : line with { ClientAddress = "" });
+        world[1].Settings = world[1].Settings with { Ensemble = [.. lines] };
+        world.Restart(1);
+        world.Run(TimeSpan.FromSeconds(5));
+        world[2].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [1]);
+        world.Run(TimeSpan.FromSeconds(5));
+        Assert.True(world[1].Server.Leads);
+        Assert.All(world[2].Server.MemberList!.Members, member => Assert.Equal(expected, member.ClientAddress));
+    }
+
+    [Theory]
     [InlineData("127.0.0.1", true), InlineData("127.9.8.7", true), InlineData("[::1]", true), InlineData("localhost", true)]
     [InlineData("10.0.0.127", false), InlineData("128.0.0.1", false), InlineData("[::7f00:1]", false), InlineData("member-1", false)]
     public void Only_loopback_addresses_are_out_of_reach_for_other_machines(string host, bool isLoopback) =>

@@ -34,7 +34,7 @@ public class ReconfigTests
     [InlineData(null, "2,3", null)]                                          // one voter would be left
     [InlineData("server.2=member-2:2888:3888:observer;2181", "3", null)]     // likewise
     [InlineData("server.4=member-4:2888;2181", null, null)]                  // two ports
-    [InlineData("server.4=member-4:2888:3888", null, null)]                  // likewise
+    [InlineData("server.4=member-4:2888:3888;", null, null)]                 // an empty client port
     [InlineData("server.4=member-4:2888:3888:king;2181", null, null)]        // an unknown role
     [InlineData("server.4=member-1:2888:3888;2181", null, null)]             // where member 1 is
     [InlineData("server.300=member-4:2888:3888;2181", null, null)]           // no id

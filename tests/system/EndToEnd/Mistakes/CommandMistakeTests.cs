@@ -52,7 +52,6 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("add", "server.4=127.0.0.1:2888:3888", "has no client port")]
     [InlineData("add", "server.4=0.0.0.0:2888:3888;2181", "uses a wildcard address")]
     [InlineData("replace", "4", "is not a member")]
     public async Task A_new_server_is_named_wrongly(string verb, string argument, string reason)
@@ -62,6 +61,17 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         Assert.Contains(reason, message, StringComparison.Ordinal);
         await _operator.Follow(at: 1, message);
         await _operator.Recovers(at: 4, "add");
+    }
+
+    [Fact]
+    public async Task The_shell_cuts_off_the_client_port_of_a_line()
+    {
+        await _operator[4].Start();
+        var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
+            "members", "add", $"server.4={_operator[4].Address}", "--wait", "120", "--dir", _operator[1].Config);
+        Assert.True(code == 0, errors);
+        Assert.Contains("no longer lists any client addresses", output, StringComparison.Ordinal);
+        await _operator.Recovers(at: 4);
     }
 
     [Fact]

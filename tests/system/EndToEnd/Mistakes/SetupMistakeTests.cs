@@ -165,11 +165,9 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator.Until(async () => (await _operator[1].Status()).Problems.Count == 0);
         var added = _operator[4];
         await added.Start();
-        Assert.Contains("only a secureClientPort", await _operator.Refused(at: 1, "members", "add", added.Line), StringComparison.Ordinal);
 
         var (code, output, _) = await QuorateProcess.Run(
-            TestContext.Current.CancellationToken,
-            "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
+            TestContext.Current.CancellationToken, "members", "add", added.Line, "--wait", "120", "--dir", _operator[1].Config);
         Assert.Equal(0, code);
         Assert.Contains($"Add {added.Line} to every member's configuration", output, StringComparison.Ordinal);
         var list = await QuorateProcess.Run(TestContext.Current.CancellationToken, "members", "list", "--dir", _operator[1].Config);

@@ -143,13 +143,14 @@ public sealed class RuleTests
         Assert.Empty(EnsembleRules.Check(status, joinObstacle: null, awaited: []));
     }
 
-    [Fact]
-    public void The_advice_to_add_an_observer_keeps_its_role()
+    [Theory]
+    [InlineData("a:3", ":observer;CLIENTPORT\""), InlineData("", ":observer\"")]
+    public void The_advice_to_add_an_observer_keeps_its_role_and_publishes_no_hidden_address(string clients, string end)
     {
-        var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = "", IsObserver = true, IsConnected = true };
+        var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = clients, IsObserver = true, IsConnected = true };
         var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
         var problem = EnsembleRules.Check(status, joinObstacle: null, awaited: [])[0];
-        Assert.Contains(":observer;", problem.NextStep, StringComparison.Ordinal);
+        Assert.EndsWith(end, problem.NextStep, StringComparison.Ordinal);
     }
 
     [Theory]
