@@ -9,6 +9,7 @@ namespace Quorate.Hosts.Http;
 internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 {
     /// <summary>The reason names files, and every caller gets the health.</summary>
+    private const string NotAMember = "The server is not a member of the cluster. Run quorate status for next steps.";
     private const string Failed = "The server has failed. See its log for the cause.";
 
     private const int RankedSessions = 100, RankedSubtrees = 50;
@@ -194,6 +195,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     /// <summary>Says whether clients can use the server, and if not, why.</summary>
     private Page Readiness(Server state) => state.State switch
     {
+        ServerState.Serving when state.IsJoiner => Unavailable(NotAMember),
         ServerState.Serving when server.LacksClientPort => Unavailable("A client port is not open. Run quorate status for details."),
         ServerState.Serving when state is { ServesReads: true, Readiness.WasReady: false } => Unavailable(
             $"The server is not connected to member {string.Join(", ", state.Readiness.UnlinkedVoters)} yet. "
@@ -206,7 +208,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         ServerState.Looking when state.MemberList is null =>
             Unavailable("The server has not joined a cluster yet. It is waiting for the other members."),
         ServerState.Looking when state.MemberList is { } list && list.Members.All(member => member.Id != options.Settings.Id) =>
-            Unavailable("The server is not a member of the cluster. Run quorate status for next steps."),
+            Unavailable(NotAMember),
         ServerState.Looking => Unavailable(state.Admin.Missing ?? WhyNotServing(state.Admin.Ensemble)),
         ServerState.Failed => Unavailable(Failed),
         _ => Unavailable("The server is stopping."),

@@ -36,6 +36,9 @@ internal sealed class Expectations(World world) : Checker
         if (entry.Index <= _last)
             return;   // another member applied it first
         _last = entry.Index;
+        if (entry is { Answer: ErrorCode.Ok, Command.Kind: CommandKind.CreateSession or CommandKind.Attach }
+            && world.Leader?.Server?.Membership is { } membership && membership.Find(entry.Command.Origin) is null)
+            Count(RunEvent.JoinerSessions);
         switch (entry.Answer)
         {
             case null:

@@ -23,6 +23,8 @@ internal enum RunEvent
     Expirations,
     /// <summary>Reconnects of a session to another member.</summary>
     SessionMoves,
+    /// <summary>Sessions opened or resumed at a server that is not a member.</summary>
+    JoinerSessions,
     /// <summary>Connections served by a member without a leader.</summary>
     ReadOnly,
     /// <summary>Requests whose reply never reached the client.</summary>

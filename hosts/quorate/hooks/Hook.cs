@@ -55,7 +55,7 @@ internal static class Hook
         using var member = new RunningMember(MemberFolder.OfRunning(place: null), TimeSpan.Zero);
         var serves = await member.Serves(cancel);
         if (mustServe && !serves)
-            throw new StartRefusedException("The server is running but not serving clients. Run quorate status for details.");
+            throw new StartRefusedException("The server is running but not serving clients as a member. Run quorate status for details.");
     }
 
     private static async Task AwaitMembers(string dataDir, int count, CancellationToken cancel)

@@ -53,7 +53,7 @@ internal static class MembersCommand
             Adds members, or changes a member's address or role.
 
             First start the new server with an empty data directory, its myid, and the server lines of all members, including its
-            own. It copies the data and starts serving clients once it has been added. An unreachable server is not added.
+            own. It copies the data, and counts toward the quorum once it has been added. An unreachable server is not added.
             """, [lines, wait],
             (member, parsed, output, cancel) =>
             {

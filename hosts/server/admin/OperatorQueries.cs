@@ -40,8 +40,8 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
     }
 
     /// <summary>Returns whether the server serves clients as a part of a majority.</summary>
-    public Task<bool> Serves() =>
-        queries.Ask(static server => server is { State: ServerState.Serving, ServesReads: true, Admin.Mode: not "read-only" });
+    public Task<bool> Serves() => queries.Ask(static server =>
+        server is { State: ServerState.Serving, ServesReads: true, IsJoiner: false, Admin.Mode: not "read-only" });
 
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
     public Task<bool> StopWrites()

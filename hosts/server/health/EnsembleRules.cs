@@ -206,7 +206,7 @@ internal static class EnsembleRules
         var nextStep = status.MembersFile is { } file
             ? $"Stop it, or add its line to {file} on all members."
             : $"Stop it, or add it by running this on a member: {command}";
-        return ProblemKinds.NotAMember.At(status.Id, "This server is not a member of the cluster and is not serving clients.", nextStep);
+        return ProblemKinds.NotAMember.At(status.Id, "This server is not a member of the cluster.", nextStep);
     }
 
     private static Problem AmongOtherEnsemble(ServerStatus status) => ProblemKinds.EnsemblesMixed.At(

@@ -21,6 +21,9 @@ internal readonly record struct RaftStart
     /// <summary>The last applied entry. All later ones are in the log.</summary>
     public required LogIndex Applied { get; init; }
 
+    /// <summary>Whether the disk proves that it was in no membership before <see cref="Membership"/>.</summary>
+    public bool WasNeverMember { get; init; }
+
     /// <summary>What the member may have lost.</summary>
     public RepairTarget RepairTarget { get; init; }
 }

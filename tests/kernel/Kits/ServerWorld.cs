@@ -103,8 +103,17 @@ internal sealed class ServerWorld
     /// <summary>Restarts a member. The other members notice that its old links end and new links begin.</summary>
     public void Restart(int id)
     {
+        this[id].Start();
+        Link(id);
+    }
+
+    /// <summary>Lets a server receive the frames for its id. Another server with that id keeps its state, and hears nothing.</summary>
+    public void Replace(ServerMember server) => _members[server.Id.Value] = server;
+
+    /// <summary>Gives a server new links with all running servers.</summary>
+    public void Link(int id)
+    {
         var member = this[id];
-        member.Start();
         foreach (var other in All.Where(other => other != member && other.IsUp))
         {
             other.Step(InputKind.PeerDisconnected, member.Id.Value, default);

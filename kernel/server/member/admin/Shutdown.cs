@@ -48,7 +48,9 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
             if (_raft.Applied < LastToApply || context.Front.Pipeline.ReadyReads > 0 || context.Front.Pipeline.AnyReadWaits)
                 return;
             _hasLastSnapshot = true;
-            checkpointer.RequestLast();
+            // After a start from a snapshot, a joiner could not tell that it has not been removed.
+            if (lifecycle.Standing is Standing.Member)
+                checkpointer.RequestLast();
             context.Front.CloseAll(effects);
         }
         if (checkpointer.IsIdle && context.HardState.IsIdle && IsJournalDone)

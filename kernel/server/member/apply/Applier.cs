@@ -53,6 +53,7 @@ internal sealed class Applier(
                 return;
             }
             incarnation.RestartIfForgotten(command, effects);
+            incarnation.RestartIfDisplaced(command, effects);
             if (!context.Front.Pipeline.MayApply(command))
             {
                 HasBlockedEntries = true;

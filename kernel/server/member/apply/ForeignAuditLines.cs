@@ -39,7 +39,7 @@ internal sealed class ForeignAuditLines(ServerId self, Raft raft, LinkTable link
         for (var i = _members.Count - 1; i >= 0; i--)
         {
             var id = _members[i];
-            if (raft.Membership.Includes(id, links.SenderOf(id).DiskId))
+            if (raft.Membership.Includes(id, links.SenderOf(id).DiskId) || IsLinkedNonMember(id))
                 continue;
             var (count, first, last) = _linesDue[id.Value];
             trace.Log(LogSeverity.Warning, 0, $"Member {id} is absent. Its audit log should contain {count} successful writes from zxid "
@@ -48,4 +48,6 @@ internal sealed class ForeignAuditLines(ServerId self, Raft raft, LinkTable link
             _members.RemoveAt(i);
         }
     }
+
+    private bool IsLinkedNonMember(ServerId id) => raft.Membership.Find(id) is null && links.IsUp(id);
 }

@@ -79,7 +79,7 @@ internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
     {
         // Before the end of a takeover, the state may lack the newest transactions, or differ from the other members' states.
         var hasAgreedState = lifecycle.IsInEnsemble && !lifecycle.IsTakingOver;
-        var mayBeReadOnly = hasAgreedState && !lifecycle.IsNonMember && lifecycle.State is ServerState.Looking;
+        var mayBeReadOnly = hasAgreedState && lifecycle.Standing is Standing.Member && lifecycle.State is ServerState.Looking;
         var hasFoundLeaderInTime = _raft.Leader != default && !lifecycle.IsReadOnly;
         if (!mayBeReadOnly || hasFoundLeaderInTime)
             _leaderlessSince = Instant.Never;
@@ -90,7 +90,7 @@ internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
     /// <summary>Closes client connections when this member has had no leader for too long.</summary>
     public void CloseConnections(Effects effects)
     {
-        if (lifecycle.State is not ServerState.Looking || lifecycle.IsNonMember)   // a non-member refuses clients for that reason
+        if (lifecycle.State is not ServerState.Looking || lifecycle.IsExcluded)   // an excluded server refuses clients for that reason
         {
             _isLeaderless = false;
             RefusesClients = false;

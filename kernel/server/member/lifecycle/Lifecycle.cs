@@ -28,8 +28,9 @@ internal sealed class Lifecycle(ServerContext context)
     /// <summary>Whether this member belongs to an ensemble, or follows an ensemble that it is to join. True during recovery.</summary>
     public bool IsInEnsemble { get; private set; } = true;
 
-    /// <summary>Whether this server follows an ensemble without being a member, according to the applied entries.</summary>
-    public bool IsNonMember { get; private set; }
+    public Standing Standing { get; private set; }
+
+    public bool IsExcluded => Standing is Standing.Excluded;
 
     /// <summary>Whether this member waits for the entry that ends a takeover, or writes the final id.</summary>
     public bool IsTakingOver { get; private set; }
@@ -53,7 +54,7 @@ internal sealed class Lifecycle(ServerContext context)
     public bool AcceptsConnections => IsRecovered && !IsStoppingOrStopped && State is not ServerState.Failed;
 
     /// <summary>Whether a client may send a request. Otherwise a request closes its connection.</summary>
-    public bool AcceptsRequests => !IsNonMember && !context.Machine.WritesAreStopped && !HasReleasedState;
+    public bool AcceptsRequests => !IsExcluded && !context.Machine.WritesAreStopped && !HasReleasedState;
 
     /// <summary>Whether accepted requests reach the front. A member that stops ignores them, and completes the earlier requests.</summary>
     public bool ProcessesRequests => State is ServerState.Looking or ServerState.Serving;
@@ -64,7 +65,7 @@ internal sealed class Lifecycle(ServerContext context)
         get
         {
             var offersReads = IsServing || (State is ServerState.Looking && IsReadOnly);
-            return offersReads && !IsNonMember && !context.Machine.WritesAreStopped;
+            return offersReads && !IsExcluded && !context.Machine.WritesAreStopped;
         }
     }
 
@@ -105,13 +106,12 @@ internal sealed class Lifecycle(ServerContext context)
     /// <summary>Records that the superblock durably names an ensemble.</summary>
     public void EnterEnsemble() => IsInEnsemble = true;
 
-    public void BecomeMember() => IsNonMember = false;
-
-    /// <summary>Disconnects all clients, because the applied membership does not include this server.</summary>
-    public void BecomeNonMember(Effects effects)
+    /// <summary>Records a new standing. An excluded server disconnects all clients.</summary>
+    public void SetStanding(Standing standing, Effects effects)
     {
-        IsNonMember = true;
-        context.Front.CloseAll(effects);
+        Standing = standing;
+        if (IsExcluded)
+            context.Front.CloseAll(effects);
     }
 
     public void EndTakeover() => IsTakingOver = false;

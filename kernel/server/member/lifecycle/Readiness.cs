@@ -21,7 +21,7 @@ internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
     /// <summary>The other voters with which this member has no link.</summary>
     public List<ServerId> UnlinkedVoters => _raft.Membership.Members.FindAll(IsUnlinkedVoter).ConvertAll(static voter => voter.Id);
 
-    private bool IsWaiting => !WasReady && context.Settings.TracksReadiness && lifecycle.IsServing;
+    private bool IsWaiting => !WasReady && context.Settings.TracksReadiness && lifecycle is { IsServing: true, Standing: Standing.Member };
 
     /// <summary>Ends the wait, or asks the leader for its links. A follower has a tick for each heartbeat, and needs no deadline.</summary>
     public void Advance(Effects effects)

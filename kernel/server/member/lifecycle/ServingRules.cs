@@ -4,9 +4,9 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>When a member begins and ceases to serve clients.</summary>
 /// <remarks>
-/// A leader serves once it has applied its no-op entry. A follower serves while it is a member, knows a leader, has applied that leader's
-/// no-op entry, and has caught up. A lagging member is therefore not ready, and a rolling restart waits for it before it stops the next
-/// member. No member serves before a takeover has ended. A member that is alone does not suspend serving for lack of a leader.
+/// A leader serves once it has applied its no-op entry. A follower serves while it is not excluded, knows a leader, has applied that
+/// leader's no-op entry, and has caught up. A lagging member is therefore not ready, and a rolling restart waits for it before it stops the
+/// next member. No member serves before a takeover has ended. A member that is alone does not suspend serving for lack of a leader.
 /// </remarks>
 internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
 {
@@ -16,7 +16,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     public bool FollowsEstablishedLeader =>
         _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !lifecycle.IsTakingOver;
 
-    private bool IsCaughtUpFollower => FollowsEstablishedLeader && _raft.IsMember && _raft.Applied >= _raft.CatchUpTarget;
+    private bool IsCaughtUpFollower => FollowsEstablishedLeader && !lifecycle.IsExcluded && _raft.Applied >= _raft.CatchUpTarget;
 
     /// <summary>Begins to serve as the leader, whose no-op entry was applied.</summary>
     public void BeginAsLeader()
@@ -31,7 +31,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     /// <summary>Begins or ceases to serve, after the membership, the leader or the applied entries may have changed.</summary>
     public void Update(Effects effects)
     {
-        UpdateMembership(effects);
+        UpdateStanding(effects);
         if (lifecycle.IsTakingOver)
             return;
         var mayServe = _raft.IsEstablishedLeader || IsCaughtUpFollower;
@@ -49,20 +49,27 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
             + $"{context.Machine.Sessions.Count} sessions.");
     }
 
-    private void UpdateMembership(Effects effects)
+    private void UpdateStanding(Effects effects)
     {
-        var isNonMember = lifecycle.IsInEnsemble && !_raft.IsMember;
-        if (isNonMember == lifecycle.IsNonMember)
+        var standing = !lifecycle.IsInEnsemble || _raft.IsMember ? Standing.Member
+            : _raft.IsJoiner ? Standing.Joiner
+            : Standing.Excluded;
+        if (standing == lifecycle.Standing)
             return;
-        if (isNonMember)
+        LogStanding(standing);
+        lifecycle.SetStanding(standing, effects);
+    }
+
+    private void LogStanding(Standing standing)
+    {
+        var cluster = $"the cluster (members: {_raft.AppliedMembership})";
+        var text = standing switch
         {
-            context.Trace.Log(LogSeverity.Warning, 0,
-                $"This server is not a member of the cluster (members: {_raft.AppliedMembership}). It will not serve clients until "
-                + "a reconfig adds it. If it was removed permanently, stop this server.");
-            lifecycle.BecomeNonMember(effects);
-            return;
-        }
-        context.Trace.Log(LogSeverity.Information, 0, $"This server is now a member of the cluster (members: {_raft.AppliedMembership}).");
-        lifecycle.BecomeMember();
+            Standing.Member => $"This server is now a member of {cluster}.",
+            Standing.Joiner => $"This server is not a member of {cluster} yet. Until a reconfig adds it, it serves like an observer.",
+            _ => $"This server is not a member of {cluster}. It will not serve clients until a reconfig adds it. "
+                + "If it was removed permanently, stop this server.",
+        };
+        context.Trace.Log(standing is Standing.Excluded ? LogSeverity.Warning : LogSeverity.Information, 0, text);
     }
 }

@@ -355,11 +355,11 @@ internal sealed class Bootstrap(
         _agreement = null;
         lifecycle.EnterEnsemble();
         HelloAt = Instant.Never;
-        StartConsensus(context.HardState.State, effects);
+        StartConsensus(context.HardState.State, wasNeverMember: true, effects);
     }
 
     /// <summary>Starts consensus after the member has joined an ensemble.</summary>
-    public void StartConsensus(SuperblockState state, Effects effects)
+    public void StartConsensus(SuperblockState state, bool wasNeverMember, Effects effects)
     {
         _raft.Restore(
             new()
@@ -370,6 +370,7 @@ internal sealed class Bootstrap(
                 Term = state.Term,
                 VotedFor = state.VotedFor,
                 Applied = context.Machine.AppliedIndex,
+                WasNeverMember = wasNeverMember,
                 RepairTarget = state.RepairTarget,
             },
             context.Now);

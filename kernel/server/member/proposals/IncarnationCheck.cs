@@ -1,10 +1,11 @@
 using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The check for starts that the disk has forgotten, because it went back to an older copy. The machine would skip this member's proposals
-/// as duplicates of theirs (docs/design/proposals.md#starts-that-a-disk-has-forgotten).
+/// The check for proposals of other processes with this server's id, after which the machine would skip its own. They come from starts that
+/// the disk has forgotten (docs/design/proposals.md#starts-that-a-disk-has-forgotten), or from a joiner with another disk.
 /// </summary>
 internal sealed class IncarnationCheck(ServerContext context, Lifecycle lifecycle, ProposalForwarder forwarder, Proposer proposer)
 {
@@ -21,7 +22,27 @@ internal sealed class IncarnationCheck(ServerContext context, Lifecycle lifecycl
             $"The log has requests from start {other.Starts} of this member, which its data directory has no record of: "
             + "the directory was rolled back to an older copy. This member continues with the other members' data. "
             + "If more than one directory was rolled back, check the latest writes: they may be lost.");
-        var state = context.HardState.State.After(other.Starts);
+        Restart(context.HardState.State.After(other.Starts), effects);
+    }
+
+    /// <summary>
+    /// Begins a new incarnation if another disk takes over the sequence of this id, of which the state has only one. Call it before the
+    /// command is applied. The numbers of the present incarnation would be a gap forever.
+    /// </summary>
+    public void RestartIfDisplaced(in Command command, Effects effects)
+    {
+        if (command.Origin != context.Settings.Id || command.Kind is not (CommandKind.CreateSession or CommandKind.Attach))
+            return;
+        var own = context.Incarnation;
+        if (command.Incarnation.DiskId == own.DiskId || context.Machine.LastStartOf(command.Origin, own.DiskId) != own.Starts)
+            return;
+        context.Trace.Log(LogSeverity.Warning, 0,
+            $"Another server with the id {command.Origin} has served clients. If it is still running, stop it or give it an unused id.");
+        Restart(context.HardState.State, effects);
+    }
+
+    private void Restart(SuperblockState state, Effects effects)
+    {
         context.HardState.Write(HardStateChange.Start, state with { Starts = state.Starts + 1 }, effects);
         lifecycle.BeginIncarnation(proposer, effects);
         forwarder.Clear();

@@ -25,6 +25,7 @@ internal sealed class ServerRecovery : IRecoverySink
     private LogIndex _recoveredCommit;
     private bool _ringIsTooSmall;
     private bool _isUnderRepair;
+    private bool _wasListed;   // by the superblock, or by an entry delivered so far
 
     public ServerRecovery(ServerContext context, Lifecycle lifecycle, Applier applier, ProposalParts proposals, Bootstrap bootstrap)
     {
@@ -46,8 +47,9 @@ internal sealed class ServerRecovery : IRecoverySink
         _diskId = state.DiskId;
         _ensemble = state.Ensemble;
         _bootstrapsAlone = BootstrapsAlone(state);
-        _isAlone = _bootstrapsAlone
-            || (Membership.TryDecode(state.Membership, out var membership) && membership.IsSoleVoter(_settings.Id, state.DiskId));
+        var membership = Membership.TryDecode(state.Membership, out var decoded) ? decoded : Membership.Empty;
+        _isAlone = _bootstrapsAlone || membership.IsSoleVoter(_settings.Id, state.DiskId);
+        _wasListed = membership.Includes(_settings.Id, state.DiskId);
         _isUnderRepair = !state.RepairTarget.IsNone;
         _newestMembership = new(state);
     }
@@ -108,7 +110,10 @@ internal sealed class ServerRecovery : IRecoverySink
         // An entry that adds voters ends the single-member rule: later entries are not committed by this journal alone. An entry that
         // leaves a single voter starts the rule again.
         if (Reconfigurer.MembershipIn(body) is { } membership)
+        {
             _isAlone = membership.IsSoleVoter(_settings.Id, _diskId);
+            _wasListed |= membership.Includes(_settings.Id, _diskId);
+        }
         var committed = ElectsItself ? entry.Index : entry.Commit;
         if (committed > _recoveredCommit)
             _recoveredCommit = committed;
@@ -270,6 +275,9 @@ internal sealed class ServerRecovery : IRecoverySink
         if (state.Ensemble == 0)
             _bootstrap.Begin(effects);
         else
-            _bootstrap.StartConsensus(state, effects);
+            _bootstrap.StartConsensus(state, WasNeverMember(state), effects);
     }
+
+    /// <summary>Returns whether the disk rules out a removal. A snapshot has only the last membership, and damage may hide any.</summary>
+    private bool WasNeverMember(SuperblockState state) => !_wasListed && state.Snapshot.Number == 0 && state.RepairTarget.IsNone;
 }

@@ -34,7 +34,7 @@ internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecy
     /// <summary>Renews the postponement, before the leader checks its sessions.</summary>
     public void Advance(Effects effects)
     {
-        if (!_clientsWaitHere || !MayPostpone || lifecycle.IsNonMember)
+        if (!_clientsWaitHere || !MayPostpone || lifecycle.IsExcluded)
             return;
         Postpone();
         if (context.Now.Instant < _reportAt)

@@ -46,7 +46,6 @@ public class MembershipChangeTests
         Filled(trio);
         var fourth = trio.Ensemble.Join();
         trio.Advance(TimeSpan.FromSeconds(1));
-        Assert.Equal(ServerState.Looking, fourth.State);          // it follows the leader, but serves no clients
         Assert.Equal(trio.Leader.Server.Machine.Digest, fourth.Server.Machine.Digest);
         Change(trio, trio.Follower, ReconfigHelpers.Line(4));
         trio.Until(trio.Agree);

@@ -1,0 +1,198 @@
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Which servers serve clients although they are not members. ZooKeeper's tools wait for that before they add a server.</summary>
+public sealed class JoinerTests : IDisposable
+{
+    private static readonly TimeSpan LongEnough = TimeSpan.FromSeconds(10);
+
+    private readonly MemoryTrio _trio = new(settings: ReconfigHelpers.Settings with { TracksReadiness = true });
+
+    public void Dispose() => _trio.Dispose();
+
+    [Fact]
+    public void A_new_server_serves_like_an_observer_and_keeps_its_clients_when_it_is_added()
+    {
+        var joiner = Join();
+        var client = _trio.Operator(joiner);
+        Assert.Equal(0, client.Await(client.BeginCreate("/before")).Error);
+        Assert.Equal(0, client.Await(client.BeginSync()).Error);
+        Assert.Equal(("observer", true, false), (joiner.Server.Admin.Mode, joiner.Server.IsJoiner, joiner.Server.Readiness.WasReady));
+
+        Assert.Equal(0, client.Await(client.BeginReconfig(ReconfigHelpers.Line(4))).Error);
+        Assert.Equal(0, client.Await(client.BeginCreate("/after")).Error);
+        Assert.Equal(("follower", false, true), (joiner.Server.Admin.Mode, joiner.Server.IsJoiner, joiner.Server.Readiness.WasReady));
+    }
+
+    [Fact]
+    public void A_joiner_and_a_deposed_leader_confirm_no_sync_and_the_client_must_move()
+    {
+        var joiner = Join();
+        var client = _trio.Connect(joiner);
+        client.Await(client.BeginSync());
+        _trio.Ensemble.Partition(_trio.Leader.Id.Value, joiner.Id.Value);
+        var sync = client.BeginSync();
+        _trio.Until(() => client.IsClosed, seconds: 6);
+        Assert.Null(client.Find(sync));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void A_joiner_serves_again_after_a_restart(bool isOrderly)
+    {
+        var joiner = Join();
+        if (isOrderly)
+            Stop(joiner);
+        joiner.Restart();
+        AssertServes(joiner);
+    }
+
+    [Fact]
+    public void A_joiner_that_starts_from_a_snapshot_serves_once_it_is_added()
+    {
+        var joiner = Join();
+        RestartFromSnapshot(joiner);
+        AssertRefuses(joiner);
+        Change(ReconfigHelpers.Line(4));
+        AssertServes(joiner);
+    }
+
+    [Theory]
+    [InlineData(3), InlineData(4)]
+    public void A_removed_server_serves_no_clients_even_after_restarts(int id)
+    {
+        Join();
+        Change(ReconfigHelpers.Line(4));
+        var removed = _trio.Members[id - 1];
+        Change(leaving: $"{id}");
+        AssertRefuses(removed);
+        removed.Restart();
+        AssertRefuses(removed);
+        RestartFromSnapshot(removed);
+        AssertRefuses(removed);
+    }
+
+    [Fact]
+    public void An_empty_disk_serves_under_the_id_of_a_member_only_after_that_member_is_removed()
+    {
+        var wiped = _trio.OtherFollower;
+        wiped.Kill();
+        wiped.Wipe();
+        wiped.Restart();
+        AssertRefuses(wiped);
+        Change(leaving: $"{wiped.Id}");
+        AssertServes(wiped);
+    }
+
+    [Fact]
+    public void A_joiner_opens_sessions_again_after_another_disk_has_served_under_its_id()
+    {
+        var output = new List<string>();
+        var world = WorldWithJoiner(voters: 3, output);
+        world.Connect("first", 4);
+
+        // The first process keeps running, while the members are linked with the second.
+        var first = world[4];
+        var second = new ServerMember(world, first.Settings);
+        second.Start();   // the seed of a first start would repeat the disk id
+        second.End(keeps: null);
+        second.Disk = new();
+        world.Replace(second);
+        world.Restart(4);
+        world.Run(LongEnough);
+        world.Connect("second", 4);
+        world.Replace(first);
+        world.Link(4);
+        world.Run(LongEnough);
+
+        world.Connect("third", 4);
+        Assert.Single(output, static line => line.Contains("Another server with the id 4", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_leader_does_not_take_a_joiner_for_an_absent_auditor()
+    {
+        var output = new List<string>();
+        var world = WorldWithJoiner(voters: 3, output);
+        world[1].SeesRequests = true;
+        world.Connect("writer", 4);
+        world.Client("writer").Create("/a", "");
+        world.Run(world.Settings.ElectionTimeout);
+        Assert.DoesNotContain(output, IsAbsence);
+        world.End(4, keeps: null);
+        world.Run(world.Settings.ElectionTimeout);
+        Assert.Single(output, IsAbsence);
+
+        static bool IsAbsence(string line) => line.Contains("Member 4 is absent", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_writes_of_a_joiner_do_not_prolong_the_stop_of_the_only_member()
+    {
+        var world = WorldWithJoiner(voters: 1, []);
+        world.Connect("writer", 2);
+        world[1].IsDiskSlow = true;
+        world.Client("writer").Create("/before", "");
+        world.Settle();
+        var end = world[1].Server.LogEnd;
+        world[1].Step(InputKind.Operator, (ulong)OperatorRequest.Stop, default);
+        world.Client("writer").Create("/after", "");
+        world.Settle();
+        Assert.Equal((ServerState.Stopping, end), (world[1].Server.State, world[1].Server.LogEnd));
+    }
+
+    private static ServerWorld WorldWithJoiner(int voters, List<string> output)
+    {
+        var world = new ServerWorld(voters, 0, new(), new(), (_, text) => output.Add(text), static _ => { });
+        world.Elect(1);
+        var own = new EnsembleMember(new((byte)(voters + 1)), "joiner:2888");
+        world.Replace(new(world, world[1].Settings with { Id = own.Id, Ensemble = [.. world[1].Settings.Ensemble, own] }));
+        world.Restart(own.Id.Value);
+        world.Run(LongEnough);
+        return world;
+    }
+
+    private MemoryMember Join()
+    {
+        var joiner = _trio.Ensemble.Join();
+        _trio.Until(_trio.Agree);
+        return joiner;
+    }
+
+    private void Change(string? joining = null, string? leaving = null)
+    {
+        var client = _trio.Operator(_trio.Leader);
+        Assert.Equal(0, client.Await(client.BeginReconfig(joining, leaving)).Error);
+    }
+
+    private void Stop(MemoryMember server)
+    {
+        server.Ask(OperatorRequest.Stop);
+        _trio.Until(() => server.State is ServerState.Stopped);
+    }
+
+    private void RestartFromSnapshot(MemoryMember server)
+    {
+        server.Ask(OperatorRequest.Snapshot);
+        _trio.Advance(LongEnough);
+        server.Restart();
+    }
+
+    private void AssertServes(MemoryMember server)
+    {
+        _trio.Until(() => server.State is ServerState.Serving);
+        var client = _trio.Connect(server);
+        Assert.Equal(0, client.Await(client.BeginSync()).Error);
+    }
+
+    private void AssertRefuses(MemoryMember server)
+    {
+        _trio.Advance(LongEnough);
+        var client = _trio.Connect(server);
+        _trio.Until(() => client.IsClosed);
+        Assert.Equal(0, client.Session);
+    }
+}
