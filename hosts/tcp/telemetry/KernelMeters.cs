@@ -30,11 +30,12 @@ internal sealed class KernelMeters : IDisposable
     {
         if (hadInput)
             NextPublish = _next;
-        if (now < NextPublish || server.ReadMetrics() is not { Count: > 0 } values)
+        if (now < NextPublish)
             return;
-        _values = values;
-        _next = now + Interval;
         NextPublish = Instant.Never;
+        _values = server.ReadMetrics();
+        if (_values.Count > 0)   // there are none during recovery, and the input that ends it must publish them at once
+            _next = now + Interval;
     }
 
     public void Dispose() => _meter.Dispose();

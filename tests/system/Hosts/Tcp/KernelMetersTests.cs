@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Tests.EndToEnd.Processes;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
@@ -26,6 +27,17 @@ public sealed class KernelMetersTests : IDisposable
             Assert.True(Environment.TickCount64 < deadline);
             await Task.Delay(50, cancel);
         }
+    }
+
+    /// <summary>The kernel thread would not sleep. The simulator has no meters, so its check for spinning cannot see this.</summary>
+    [Fact]
+    public void A_server_that_waits_for_its_disk_leaves_no_deadline_in_the_past()
+    {
+        using var meters = new KernelMeters();
+        var world = new SoloWorld { SlowDisk = true }.Start();
+        Assert.Equal(ServerState.Recovering, world.Server.State);
+        meters.Served(world.Server, world.Now.Instant, hadInput: true);
+        Assert.Equal(Instant.Never, meters.NextPublish);
     }
 
     /// <summary>Without an instrument are zeros that ZooKeeper's tools ask for, and what another instrument has.</summary>
