@@ -59,7 +59,7 @@ public enum InputKind : byte
 /// <summary>Defines the requests that an operator can send to a running server.</summary>
 public enum OperatorRequest : ulong
 {
-    /// <summary>Stop gracefully: accept no new requests, flush, write a snapshot, then enter <see cref="ServerState.Stopped"/>.</summary>
+    /// <summary>Stop gracefully: accept no new requests, flush, snapshot if useful, then enter <see cref="ServerState.Stopped"/>.</summary>
     Stop = 1,
     /// <summary>Write a snapshot now.</summary>
     Snapshot = 2,

@@ -11,6 +11,9 @@ internal readonly ref struct ZnodeRecord
 {
     public const byte Tag = 0x10, AclTag = 0x11;
 
+    /// <summary>The length of a record without its path and data, in bytes.</summary>
+    public const int FixedLength = PathAt + sizeof(int);
+
     private const int PathAt = 85;   // after tag, ACL, eight longs, three ints and the length
 
     /// <summary>The stored fields. The tree sets the links, path, data and ACL.</summary>
@@ -33,7 +36,7 @@ internal readonly ref struct ZnodeRecord
         ISnapshotSink sink, in Znode znode, int acl, long ephemeralOrdinal, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data,
         bool dataIsNull)
     {
-        var record = sink.Record(PathAt + path.Length + sizeof(int) + data.Length);
+        var record = sink.Record(FixedLength + path.Length + data.Length);
         record[0] = Tag;
         BinaryPrimitives.WriteInt32BigEndian(record[1..], acl);
         BinaryPrimitives.WriteInt64BigEndian(record[5..], znode.Czxid.Value);

@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Graceful stop: accepts no new requests, completes outstanding work, writes a snapshot and closes all connections.</summary>
+/// <summary>Graceful stop: accepts no new requests, completes outstanding work, may write a snapshot and closes all connections.</summary>
 internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer)
 {
     private readonly Raft _raft = context.Raft;

@@ -108,6 +108,34 @@ public class SnapshotTests
         client.Reattach().Exists("/last").SendAll().Expect("granted", "exists v0");
     }
 
+    [Theory]
+    [InlineData(15, 1, true), InlineData(24, 1, false), InlineData(24, 5, true)]
+    public void A_stop_writes_a_large_tree_only_after_a_long_log(int megabytes, int writes, bool writesSnapshot)
+    {
+        var world = SoloWorld.Serving();
+        var client = world.Client(timeout: 40_000);
+        var megabyte = new string('d', 1_000_000);
+        for (var i = 0; i < megabytes; i++)
+            client.Create($"/{i}", megabyte).SendAll().Take();
+        world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        for (var i = 0; i < writes; i++)
+            client.Set("/0", megabyte).SendAll().Take();
+        world.Log.Clear();
+
+        world.Execute(OperatorRequest.Stop);
+        world.Wait(1);
+
+        Assert.Equal(ServerState.Stopped, world.Server.State);
+        Assert.Equal(writesSnapshot, world.Log.Exists(static note => note.Contains("Wrote snapshot", StringComparison.Ordinal)));
+        var digest = world.Server.Machine.Digest;
+        world.SlowDisk = true;
+        world.CrashAndRestart(keeps: static () => false);
+        while (world.Server.State == ServerState.Recovering)
+            world.Finish(1);
+        Assert.Equal(digest, world.Server.Machine.Digest);
+    }
+
     /// <summary>The host reads the state after the batch, so a later input of the same batch must not start the server again.</summary>
     [Fact]
     public void A_stop_during_the_start_is_final()
