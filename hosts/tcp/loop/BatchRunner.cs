@@ -140,7 +140,6 @@ internal sealed class BatchRunner : IBatchRunner
             return;
         if (!ReferenceEquals(_contacts, _server.Contacts))
             _links.UpdateMembers(_contacts = _server.Contacts);
-        _links.Unlisted.Accept(_server.AwaitsUnknownMembers);
         if (!ReferenceEquals(_list, _server.MemberList))
             _listChanged((_list = _server.MemberList)!);
     }

@@ -57,8 +57,6 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The TLS with certificates from files; null if there are none.</summary>
     public PeerTls? Tls => _services.Tls;
 
-    public UnlistedPeers Unlisted { get; } = new();
-
     /// <summary>The host at which other members reach this one; null if it is unknown.</summary>
     public string? OwnHost { get; private set; }
 
@@ -74,7 +72,7 @@ internal sealed class PeerLinks : IDisposable
 
     /// <summary>Binds a port for other members.</summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
-    public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf, Unlisted);
+    public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf);
 
     /// <summary>Takes the members of the configuration, whose certificates must name their hosts.</summary>
     public void Configure(IReadOnlyList<EnsembleMember> members)

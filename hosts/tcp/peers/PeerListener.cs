@@ -2,7 +2,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Accepts connections from other members. The constructor binds the port.</summary>
 /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
-internal sealed class PeerListener(ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots, UnlistedPeers unlisted)
+internal sealed class PeerListener(ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots)
     : SocketListener(services.Authenticates ? address.BindEach(Backlog) : [address.Bind(Backlog)], services.Log)
 {
     private const int Backlog = 128;
@@ -95,11 +95,9 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         var slot = slots(greeting.Peer);
         if (tls is null && !isNear && !services.AcceptsRemote)
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.NotAuthenticated)));
-        var addresses = slot.Addresses;
-        var isListed = addresses.Length > 0;
-        var isVerified = tls is null || services.Tls!.IsFor(tls.Certificate!, addresses);
-        if (!isVerified && (isListed || !unlisted.AreAccepted))
+        if (tls is not null && !services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
         {
+            var isListed = slot.Addresses.Length > 0;
             slot.Unlisted = isListed ? null : new(slot.Id, place, SystemClock.Instant());
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(isListed ? PeerFault.WrongCertificate : PeerFault.NotListed)));
         }
@@ -111,8 +109,6 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         }, process => AddressCheck.Listens(slot, process, services));
         if (fault != PeerFault.None)
             Refuse(caller, $"{PeerFaults.Describe(await greeting.Refuse(fault))} (the connected one is at {slot.LinkedAddress})");
-        if (link is not null && !isVerified)
-            unlisted.Add(slot.Id, link);
         return link;
     }
 

@@ -122,29 +122,6 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void An_empty_server_connects_to_the_servers_in_its_changed_file()
-    {
-        Start(1);
-        var joiner = StartUnlinkedJoiner();
-        Want([1, 2], at: [2]);
-        Assert.Contains(joiner.Contacts, static server => server.PeerAddress == "member-1:2888");
-    }
-
-    [Fact]
-    public void A_server_whose_file_names_no_member_accepts_unknown_callers_until_it_is_added()
-    {
-        Start(1);
-        var joiner = StartUnlinkedJoiner();
-        Assert.True(joiner.AwaitsUnknownMembers);
-        _world.Link(2);
-        AssertMembers("1");
-        Assert.True(joiner is { IsJoiner: true, AwaitsUnknownMembers: true });
-        Want([2], at: [1, 2]);
-        AssertMembers("2");
-        Assert.DoesNotContain(_world.All, static member => member.Server.AwaitsUnknownMembers);
-    }
-
-    [Fact]
     public void A_voter_whose_disk_hangs_is_no_part_of_a_working_majority()
     {
         Start(3);
@@ -237,16 +214,6 @@ public sealed class AutopilotTests
         var settings = new Settings { Autopilot = true, MembersFile = "/etc/members" };
         _world = new(members, observers, settings, new(), (_, text) => _output.Add(text), _output.Add);
         _world.Elect(1);
-    }
-
-    /// <summary>Starts an empty server 2, whose file has only its own line.</summary>
-    private Server StartUnlinkedJoiner()
-    {
-        var own = new EnsembleMember(new(2), "member-2:2888");
-        _world.Replace(new(_world, _world.Settings with { Id = own.Id, Ensemble = [own], MayFoundEnsemble = false }));
-        _world[2].Start();
-        _world.Settle();
-        return _world[2].Server;
     }
 
     private void Run(int seconds)

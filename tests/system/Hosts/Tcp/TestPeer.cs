@@ -41,8 +41,6 @@ internal sealed class TestPeer : IDisposable
 
     public FileReloader Files { get; }
 
-    public UnlistedPeers Unlisted => _links.Unlisted;
-
     public int Port => _listener.Local.Port;
 
     /// <summary>Whether the member processes no input, like a suspended or slow process.</summary>

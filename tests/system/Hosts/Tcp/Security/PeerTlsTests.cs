@@ -82,32 +82,6 @@ public sealed class PeerTlsTests : IDisposable
         Assert.Empty(two.Of(one));
     }
 
-    [Fact]
-    public async Task A_caller_without_a_server_line_is_linked_only_while_such_callers_are_accepted()
-    {
-        var (joiner, caller) = (End(1, Options(_authority)), End(2, Options(_authority)));
-        joiner.Unlisted.Accept(true);
-        joiner.Start();
-        caller.Start(joiner);
-        await joiner.Until(InputKind.PeerConnected, caller, 1, Cancel);
-
-        joiner.Unlisted.Accept(false);
-
-        await joiner.Until(InputKind.PeerDisconnected, caller, 1, Cancel);
-        await joiner.Log.Has("is not in the member list", Cancel);
-    }
-
-    [Fact]
-    public async Task A_server_that_accepts_callers_without_a_line_still_checks_the_host_of_those_with_one()
-    {
-        var (joiner, caller) = (End(1, Options(_authority)), End(2, Options(_authority, "elsewhere")));
-        joiner.Unlisted.Accept(true);
-        joiner.StartAt((caller.Id.Value, Port: 1));
-        caller.Start(joiner);
-        await joiner.Log.Has("not match the host in", Cancel);
-        Assert.Empty(joiner.Of(caller));
-    }
-
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
