@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Applies committed entries to the machine, and passes the results to the parts that wait for them.</summary>
 internal sealed class Applier(
     ServerContext context, ProposalForwarder forwarder, Checkpointer checkpointer, NonMembers nonMembers, DivergenceCheck divergence,
-    LeaderHousekeeping housekeeping, IncarnationCheck incarnation)
+    LeaderHousekeeping housekeeping, IncarnationCheck incarnation, ServingRules servingRules)
 {
     private readonly Raft _raft = context.Raft;
     private readonly AuditTrail _recovered = new(context.Trace);
@@ -54,6 +54,7 @@ internal sealed class Applier(
             }
             incarnation.RestartIfForgotten(command, effects);
             incarnation.RestartIfDisplaced(command, effects);
+            servingRules.CompareAccessRules(command, effects);
             if (!context.Front.Pipeline.MayApply(command))
             {
                 HasBlockedEntries = true;

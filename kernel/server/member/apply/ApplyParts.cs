@@ -3,11 +3,14 @@ namespace Quorate.Kernel.Members;
 /// <summary>The parts that apply committed entries, compare the results, and act when this member cannot apply.</summary>
 internal sealed class ApplyParts
 {
-    public ApplyParts(ServerContext context, Lifecycle lifecycle, ProposalParts proposals, Checkpointer checkpointer, NonMembers nonMembers)
+    public ApplyParts(
+        ServerContext context, Lifecycle lifecycle, ServingRules servingRules, ProposalParts proposals, Checkpointer checkpointer,
+        NonMembers nonMembers)
     {
         Divergence = new(context, lifecycle);
         var incarnation = new IncarnationCheck(context, lifecycle, proposals.Forwarder, proposals.Proposer);
-        Applier = new(context, proposals.Forwarder, checkpointer, nonMembers, Divergence, proposals.Housekeeping, incarnation);
+        Applier = new(
+            context, proposals.Forwarder, checkpointer, nonMembers, Divergence, proposals.Housekeeping, incarnation, servingRules);
         Stall = new(context);
         DiskProbe = new(context.Raft, context.HardState, context.Links, context.Clock, Stall);
         StalledLeader = new(context.Settings, context.Raft, context.Links, context.Clock, Stall);

@@ -1,4 +1,5 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Members;
 
@@ -11,6 +12,7 @@ namespace Quorate.Kernel.Members;
 internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
 {
     private readonly Raft _raft = context.Raft;
+    private bool _isLaxerThanLeader;
 
     /// <summary>Whether this member follows an established leader, and has applied all that was acknowledged before the election.</summary>
     public bool FollowsEstablishedLeader =>
@@ -49,10 +51,28 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
             + $"{context.Machine.Sessions.Count} sessions.");
     }
 
+    /// <summary>
+    /// Excludes a joiner that would admit clients which its leader would not. No operator has checked its settings yet. Each session begins
+    /// with one of these entries, so no client is served before the comparison.
+    /// </summary>
+    public void CompareAccessRules(in Command command, Effects effects)
+    {
+        if (command.Kind is not (CommandKind.CreateSession or CommandKind.Attach))
+            return;
+        var opensClosedCluster = (command.ReplicatedSettings & ReplicatedSettings.ClosedRoot) != 0 && !context.Settings.ClosedRoot;
+        var skipsEnforcedAcls = (command.ReplicatedSettings & ReplicatedSettings.SkipAcl) == 0 && context.Settings.SkipAcl;
+        _isLaxerThanLeader = opensClosedCluster || skipsEnforcedAcls;
+        if (!_isLaxerThanLeader || lifecycle.Standing is not Standing.Joiner)
+            return;
+        context.Trace.Log(LogSeverity.Warning, 0,
+            "This server would admit clients that the leader would not. Set quorate.closed and skipACL as on the members, and restart it.");
+        UpdateStanding(effects);
+    }
+
     private void UpdateStanding(Effects effects)
     {
         var standing = !lifecycle.IsInEnsemble || _raft.IsMember ? Standing.Member
-            : _raft.IsJoiner ? Standing.Joiner
+            : _raft.IsJoiner && !_isLaxerThanLeader ? Standing.Joiner
             : Standing.Excluded;
         if (standing == lifecycle.Standing)
             return;

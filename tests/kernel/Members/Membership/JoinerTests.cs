@@ -144,12 +144,25 @@ public sealed class JoinerTests : IDisposable
         Assert.Equal((ServerState.Stopping, end), (world[1].Server.State, world[1].Server.LogEnd));
     }
 
-    private static ServerWorld WorldWithJoiner(int voters, List<string> output)
+    [Theory]
+    [InlineData(true, false, true), InlineData(false, false, false), InlineData(true, true, false)]
+    public void A_joiner_of_a_closed_cluster_serves_only_if_it_is_as_strict(bool isClosed, bool skipsAcls, bool serves)
     {
-        var world = new ServerWorld(voters, 0, new(), new(), (_, text) => output.Add(text), static _ => { });
+        var world = WorldWithJoiner(
+            voters: 3, [], new() { ClosedRoot = true }, members => members with { ClosedRoot = isClosed, SkipAcl = skipsAcls });
+        var client = new ServerClient("client", world[4], static _ => { }, null, isOperator: false);
+        world.Settle();
+        Assert.Equal(serves, client.Session != SessionId.None);
+    }
+
+    private static ServerWorld WorldWithJoiner(
+        int voters, List<string> output, Settings? settings = null, Func<Settings, Settings>? ofJoiner = null)
+    {
+        var world = new ServerWorld(voters, 0, settings ?? new(), new(), (_, text) => output.Add(text), static _ => { });
         world.Elect(1);
         var own = new EnsembleMember(new((byte)(voters + 1)), "joiner:2888");
-        world.Replace(new(world, world[1].Settings with { Id = own.Id, Ensemble = [.. world[1].Settings.Ensemble, own] }));
+        var shared = ofJoiner?.Invoke(world[1].Settings) ?? world[1].Settings;
+        world.Replace(new(world, shared with { Id = own.Id, Ensemble = [.. shared.Ensemble, own] }));
         world.Restart(own.Id.Value);
         world.Run(LongEnough);
         return world;
