@@ -68,6 +68,8 @@ internal sealed record PeerServices(
         finally
         {
             pending.Leave();
+            // The handshake ends on the only worker of the gate. A caller that waited there for another handshake would deadlock.
+            await Task.Yield();
         }
     }
 
