@@ -72,9 +72,11 @@ internal sealed class NamespaceLinks : MemberLinks
             yield return $"ip -n {own} link set lo up";
             yield return $"ip -n {own} address add {Address(member)}/32 dev lo";
             yield return $"ip link add {_name}{member} type veth peer name test netns {own}";
-            yield return $"ip address add {Address(_members)}/32 dev {_name}{member}";
+            // The test's end gets a local route and no address. A new address would make Chromium abort the requests of other tests.
+            yield return $"ip link set {_name}{member} addrgenmode none || true";   // fails without IPv6
             yield return $"ip link set {_name}{member} up";
-            yield return $"ip route add {Address(member)} dev {_name}{member}";
+            yield return $"ip route append local {Address(_members)} dev {_name}{member}";
+            yield return $"ip route add {Address(member)} dev {_name}{member} src {Address(_members)}";
             yield return $"ip -n {own} link set test up";
             yield return $"ip -n {own} route add {Address(_members)} dev test src {Address(member)}";
         }
