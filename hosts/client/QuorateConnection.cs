@@ -79,6 +79,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// </summary>
     public QuorateSession? Current => Volatile.Read(ref _latest).Session;
 
+    /// <summary>Receives the warning about a leader that has returned early, if a host has a logger for it.</summary>
+    internal Action<string>? LeaderReturnedEarly { get; set; }
+
     /// <summary>Gets the clock and timers that the sessions use.</summary>
     public TimeProvider Time => Options.Transport!.Time;
 

@@ -12,6 +12,7 @@ internal static partial class ConnectionLog
                 LogState(logger, state, connection.Current);
         };
         connection.AttemptFailed += problem => Failed(logger, problem.Message);
+        connection.LeaderReturnedEarly = warning => ReturnedEarly(logger, warning);
     }
 
     public static void Attach(ServiceRegistry registry, ILogger logger)
@@ -83,4 +84,7 @@ internal static partial class ConnectionLog
 
     [LoggerMessage(8, LogLevel.Warning, "{Problem}")]
     private static partial void CacheFailed(ILogger logger, string problem);
+
+    [LoggerMessage(9, LogLevel.Warning, "{Warning}")]
+    private static partial void ReturnedEarly(ILogger logger, string warning);
 }

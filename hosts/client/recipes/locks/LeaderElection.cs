@@ -42,8 +42,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
     /// </summary>
     /// <param name="lead">
     /// The callback to run as leader. It should run until the leadership's <see cref="Lease.CancellationToken"/> is cancelled. If it
-    /// returns before then, the next candidate takes over, and this one rejoins after a backoff of 1 to 32 seconds. If it throws, this
-    /// method rethrows the exception.
+    /// returns before then, the next candidate takes over, and this one rejoins after a backoff of 1 to 32 seconds. That logs a warning,
+    /// with the host's logger or else with <see cref="Trace"/>. If it throws, this method rethrows the exception.
     /// </param>
     /// <param name="cancellationToken">A token to stop the work and withdraw the candidate.</param>
     /// <inheritdoc cref="AcquireLeadershipAsync"/>
@@ -61,6 +61,7 @@ public sealed partial class LeaderElection : IAsyncDisposable
                 if (hasReturnedEarly)
                 {
                     backoff = LeaderBackoff.After(backoff, _queue.Sessions.Time);
+                    WarnOfEarlyReturn(backoff.Pause);
                     await Pause(backoff.Pause, cancellationToken).ConfigureAwait(IsSimulated);
                 }
                 _disposing.Token.ThrowIfCancellationRequested();
@@ -168,6 +169,16 @@ public sealed partial class LeaderElection : IAsyncDisposable
     {
         lock (_gate)
             _contender = _isDisposed ? throw new OperationCanceledException($"The election for {Path} was disposed.") : contender;
+    }
+
+    private void WarnOfEarlyReturn(TimeSpan pause)
+    {
+        var warning = $"The leader of {Path} returned before it was cancelled, so it gave up the leadership. Rejoining the election in "
+            + $"{pause.TotalSeconds:0} s. To remain the leader, keep running until leadership.CancellationToken is cancelled.";
+        if (_queue.Sessions.Connection?.LeaderReturnedEarly is { } log)
+            log(warning);
+        else
+            Trace.TraceWarning(warning);
     }
 
     /// <summary>Waits before the candidate rejoins. A cancellation or the disposal ends the wait without an exception.</summary>

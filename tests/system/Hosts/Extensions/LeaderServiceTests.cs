@@ -110,6 +110,19 @@ public sealed class LeaderServiceTests : IDisposable
         await _log.Has("Rejoining the election in 2 s", Cancel);
     }
 
+    [Fact]
+    public async Task A_callback_of_RunAsync_that_returns_early_is_logged_too()
+    {
+        using var host = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        var election = host.Services.GetRequiredService<QuorateConnection>().Election("/plain");
+        var running = election.RunAsync(static _ => ValueTask.CompletedTask, Cancel).AsTask();
+        await _log.Has("Warning: The leader of /plain returned before it was cancelled", Cancel);
+        await election.DisposeAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+        call.End.SetResult();
+    }
+
     [Theory]
     [InlineData(true), InlineData(false)]
     public async Task A_service_that_returns_after_a_release_or_a_loss_has_not_failed(bool releases)
