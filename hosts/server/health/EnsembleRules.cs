@@ -119,9 +119,11 @@ internal static class EnsembleRules
                 "Undo the change, or move the member and pass its new line to: quorate members add");
         if (difference.Count == 0)
             return null;
+        var remedy = "If this persists, give all servers the same file, and start the servers it lists.";
+        if (present.Members.All(member => inFile.Find(member.Id) is null))
+            remedy += " If each host has its own certificate, keep the members' lines in the file until the new servers have joined.";
         return ProblemKinds.MembersPending.With(
-            $"The members are {RolesOf(present)}, but {status.MembersFile} lists {RolesOf(inFile)}.",
-            "If this persists, give all servers the same file, and start the servers it lists.");
+            $"The members are {RolesOf(present)}, but {status.MembersFile} lists {RolesOf(inFile)}.", remedy);
 
         static string AddressesOf(Member member) => $"{member.PeerAddress};{member.ClientAddress}".TrimEnd(';');
 

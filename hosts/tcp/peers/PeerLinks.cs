@@ -21,6 +21,7 @@ internal sealed class PeerLinks : IDisposable
     private readonly PeerServices _services;
     private readonly PeerSlot?[] _slots = new PeerSlot?[byte.MaxValue + 1];
     private readonly CancellationTokenSource?[] _dialers = new CancellationTokenSource?[byte.MaxValue + 1];
+    private readonly bool _hasMembersFile;
     private IReadOnlyList<EnsembleMember> _members = [];
     private bool _started, _disposed;
 
@@ -29,6 +30,7 @@ internal sealed class PeerLinks : IDisposable
     public PeerLinks(
         PeerOptions options, Settings settings, Limits limits, int frameBytesMax, Mailbox<QueuedInput> mailbox, ILogger log)
     {
+        _hasMembersFile = settings.MembersFile is not null;
         var silence = settings.ElectionTimeout * 4;
         var secrets = options.SecretFile is null ? null : PeerSecrets.Read(options.SecretFile);
         var tls = options.Tls is null ? null : new PeerTls(options.Tls, options.VerifyHostNames);
@@ -72,7 +74,7 @@ internal sealed class PeerLinks : IDisposable
 
     /// <summary>Binds a port for other members.</summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
-    public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf);
+    public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf, AddressesForUnlisted);
 
     /// <summary>Takes the members of the configuration, whose certificates must name their hosts.</summary>
     public void Configure(IReadOnlyList<EnsembleMember> members)
@@ -202,6 +204,18 @@ internal sealed class PeerLinks : IDisposable
     }
 
     private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address.Canonical()}";
+
+    /// <summary>
+    /// The autopilot's file may name only new servers, so the members that call them have no line. A certificate that matches another line
+    /// is enough for them, since its holder could call with that line's id. Any trusted certificate would let a stranger's cluster in.
+    /// </summary>
+    private PeerAddress[] AddressesForUnlisted()
+    {
+        if (!_hasMembersFile)
+            return [];
+        var all = _members.Select(static member => PeerAddress.TryParse(member.PeerAddress, out var address) ? address : null);
+        return [.. all.OfType<PeerAddress>()];
+    }
 
     private void Dial(ServerId id)
     {

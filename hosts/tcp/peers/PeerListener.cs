@@ -1,8 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Accepts connections from other members. The constructor binds the port.</summary>
+/// <param name="address">The address of the port.</param>
+/// <param name="services">The services that all links share.</param>
+/// <param name="slots">Returns the slot of a server.</param>
+/// <param name="addressesForUnlisted">Returns the addresses of which a caller without a server line must prove one.</param>
 /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
-internal sealed class PeerListener(ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots)
+internal sealed class PeerListener(
+    ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots, Func<PeerAddress[]> addressesForUnlisted)
     : SocketListener(services.Authenticates ? address.BindEach(Backlog) : [address.Bind(Backlog)], services.Log)
 {
     private const int Backlog = 128;
@@ -78,7 +83,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
     {
         var isNear = PeerServices.IsLocal(socket);
         var fault = await greeting.Respond(
-            id => tls is not null && slots(id).Addresses is [_, ..] listed && !services.Tls!.IsFor(tls.Certificate!, listed));
+            id => tls is not null && slots(id).Addresses is [_, ..] known && !services.Tls!.IsFor(tls.Certificate!, known));
         if (fault == PeerFault.ProbeOnly)
         {
             var prober = slots(greeting.Peer);
@@ -95,9 +100,10 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         var slot = slots(greeting.Peer);
         if (tls is null && !isNear && !services.AcceptsRemote)
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.NotAuthenticated)));
-        if (tls is not null && !services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
+        var listed = slot.Addresses;
+        var isListed = listed.Length > 0;
+        if (tls is not null && !services.Tls!.IsFor(tls.Certificate!, isListed ? listed : addressesForUnlisted()))
         {
-            var isListed = slot.Addresses.Length > 0;
             slot.Unlisted = isListed ? null : new(slot.Id, place, SystemClock.Instant());
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(isListed ? PeerFault.WrongCertificate : PeerFault.NotListed)));
         }

@@ -12,8 +12,8 @@ namespace Quorate.Kernel.Members;
 internal sealed class Bootstrap(
     ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
 {
-    private const string OnlyJoins = "Waiting for a cluster to accept this server. It will not bootstrap one: quorate.founders does "
-        + "not exactly match the ids in its server lines. Only if no cluster exists yet, set that key on all servers and restart them.";
+    private const string OnlyJoins = "Waiting for a cluster to accept this server. It will not bootstrap one. If this persists, run "
+        + "quorate status on a member. Only if no cluster exists yet, see hosts/docs/operating/members.md, Autopilot.";
 
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;

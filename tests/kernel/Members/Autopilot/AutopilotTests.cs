@@ -122,6 +122,15 @@ public sealed class AutopilotTests
     }
 
     [Fact]
+    public void An_empty_server_connects_to_the_servers_in_its_changed_file()
+    {
+        Start(1);
+        var joiner = StartUnlinkedJoiner();
+        Want([1, 2], at: [2]);
+        Assert.Contains(joiner.Contacts, static server => server.PeerAddress == "member-1:2888");
+    }
+
+    [Fact]
     public void A_voter_whose_disk_hangs_is_no_part_of_a_working_majority()
     {
         Start(3);
@@ -214,6 +223,16 @@ public sealed class AutopilotTests
         var settings = new Settings { Autopilot = true, MembersFile = "/etc/members" };
         _world = new(members, observers, settings, new(), (_, text) => _output.Add(text), _output.Add);
         _world.Elect(1);
+    }
+
+    /// <summary>Starts an empty server 2, whose file has only its own line.</summary>
+    private Server StartUnlinkedJoiner()
+    {
+        var own = new EnsembleMember(new(2), "member-2:2888");
+        _world.Replace(new(_world, _world.Settings with { Id = own.Id, Ensemble = [own], MayFoundEnsemble = false }));
+        _world[2].Start();
+        _world.Settle();
+        return _world[2].Server;
     }
 
     private void Run(int seconds)

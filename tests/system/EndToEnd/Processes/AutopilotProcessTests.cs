@@ -104,6 +104,25 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         await Until(async () => (await QuorateProcess.Run(cancel, "get", "/kept", "--dir", _servers[2].Data)).Output.Trim() == "yes");
     }
 
+    [Fact(Timeout = 600_000)]
+    public async Task A_file_that_names_only_new_servers_moves_the_cluster_to_them()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        WriteCertificates();
+        await Scale(1);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--dir", _servers[0].Data)).Code);
+
+        _servers.AddRange([Create(2), Create(3)]);
+        WriteFiles(_lines[1], _lines[2]);
+        Launch(id: 2);
+        Launch(id: 3);
+
+        await Until(async () => (await _servers[0].Word("srvr", cancel))?.Contains("not currently serving") == true
+            && (await _servers[1].Word("mntr", cancel))?.Contains("zk_autopilot_pending_members\t0\n") == true);
+        await _servers[0].Kill();
+        await Until(async () => (await QuorateProcess.Run(Cancel, "get", "/kept", "--dir", _servers[2].Data)).Output.Trim() == "yes");
+    }
+
     private async Task StopAll()
     {
         foreach (var server in _servers)

@@ -22,13 +22,13 @@ internal sealed class TestPeer : IDisposable
 
     public TestPeer(
         byte id, PeerOptions? options = null, int frameBytesMax = 1 << 20, int port = 0, long mailboxBytes = 1 << 20, Limits? limits = null,
-        bool isPolled = true)
+        bool isPolled = true, string? membersFile = null)
     {
         Id = new(id);
         _mailbox = new(64, mailboxBytes, isPolled && OperatingSystem.IsLinux() ? new() : null);
         options ??= new() { Listen = Loopback(0) };
         options = options with { Listen = options.Listen with { Port = port } };
-        _links = new(options, new Settings { Id = Id }, limits ?? new(), frameBytesMax, _mailbox, Log);
+        _links = new(options, new Settings { Id = Id, MembersFile = membersFile }, limits ?? new(), frameBytesMax, _mailbox, Log);
         Files = new(_links.Files, Log);
         _listener = _links.Listen(options.Listen);
         _thread = new(Run) { IsBackground = true };
@@ -62,6 +62,8 @@ internal sealed class TestPeer : IDisposable
         lock (_gate)
             return _linked.GetValueOrDefault(to.Id.Value)?.Output.UnsentBytes ?? 0;
     }
+
+    public Task<LinkFailure?> Probe(TestPeer other) => _links.Probe(other.Id, new("localhost", other.Port));
 
     public static ListenAddress Loopback(int port) => new("127.0.0.1", port, "server.1");
 

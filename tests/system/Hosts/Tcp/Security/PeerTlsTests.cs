@@ -115,6 +115,35 @@ public sealed class PeerTlsTests : IDisposable
         await three.Until(InputKind.PeerConnected, four, 1, Cancel);
     }
 
+    [Theory]
+    [InlineData("servers", "localhost", true), InlineData("servers", "elsewhere", false), InlineData(null, "localhost", false)]
+    public async Task A_caller_without_a_line_needs_an_autopilot_and_the_certificate_of_a_listed_host(
+        string? membersFile, string host, bool isAccepted)
+    {
+        var joiner = new TestPeer(1, Options(_authority), membersFile: membersFile);
+        _ends.Add(joiner);
+        var caller = End(2, Options(_authority, host));
+        joiner.StartAt((Id: 3, Port: 1));
+        caller.Start(joiner);
+        if (isAccepted)
+            await joiner.Until(InputKind.PeerConnected, caller, 1, Cancel);
+        else
+            await joiner.Log.Has("is not in the member list", Cancel);
+        Assert.Equal(isAccepted, joiner.Of(caller) is not []);
+    }
+
+    [Fact]
+    public async Task The_caller_of_a_probe_may_block_until_another_probe_has_ended()
+    {
+        using var others = new Certificates();
+        var (one, two) = (End(1, Options(_authority)), End(2, Options(others)));
+        two.Start();
+        var second = one.Probe(two).ContinueWith(
+            _ => one.Probe(two).Wait(TimeSpan.FromMinutes(1), Cancel), Cancel, TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+        Assert.True(await second);
+    }
+
     [Fact]
     public async Task Strangers_cannot_flood_the_log_with_the_names_in_their_certificates()
     {
