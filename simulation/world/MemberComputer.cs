@@ -325,6 +325,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         LogPosition? flushed = isLastBatchAtRisk ? Server!.Flushed : null;
         Stop(powered: true);
         Disk.Kill();
+        Disk.DropGivenUp();
 
         // Such a loss looks like a torn tail, and is outside the fault model (kernel/docs/design/storage.md#fault-model).
         if (flushed is { } last && DurableLog.AsCached(Disk).IsLostWithoutFlushMark(last))

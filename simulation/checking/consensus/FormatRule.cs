@@ -49,7 +49,7 @@ internal sealed class FormatRule(World world) : MemberChecker
             world.Counts.Fired(FaultClass.Upgrade);
         IsUpgraded = true;
         ref var isKeptOut = ref _members[member.Node].KeepsPreviousOut;
-        if (request is { Kind: EffectKind.DiskWrite, Place.File.Kind: DiskFileKind.Journal } && !member.Disk.HasFailed
+        if (request is { Kind: EffectKind.DiskWrite, Place.File.Kind: DiskFileKind.Journal } && !member.Disk.MayHaveLostData
             && !(isKeptOut = isKeptOut || KeepsPreviousOut(member, isDurable: true)))
             Report($"Member {member.Id} writes its journal in format version {FormatVersion.ForTests}, which its superblock lacks.");
     }

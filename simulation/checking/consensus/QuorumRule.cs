@@ -132,8 +132,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
 
     private void Voted(MemberComputer member, (ulong DiskId, Term Term) key, ServerId candidate)
     {
-        // Votes are not checked after any failure of the disk, because some failures lose the vote.
-        if (_votes.TryGetValue(key, out var first) && first != candidate && !member.Disk.HasFailed)
+        // Votes are not checked after corruption, which can destroy the vote.
+        if (_votes.TryGetValue(key, out var first) && first != candidate && !member.Disk.MayHaveLostData)
             Report($"Member {member.Id} votes for members {first} and {candidate} in term {key.Term}.");
         _votes[key] = candidate;
     }
@@ -145,7 +145,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
     private void CheckLogs(MemberComputer voter, ServerId candidate, VoteRequest request)
     {
         var end = _termStarts[voter.Id.Value] is { HasInstalled: true } start ? start.End : voter.Server!.Raft.Log.LastPosition;
-        if (end.Term < request.Term && voter.Term == request.Term && !voter.Disk.HasFailed
+        if (end.Term < request.Term && voter.Term == request.Term && !voter.Disk.MayHaveLostData
             && (end.Term > request.LastTerm || (end.Term == request.LastTerm && end.Index > request.LastIndex)))
             Report($"Member {voter.Id}, whose log ends at entry {end.Index} of term {end.Term}, votes for member {candidate}, "
                 + $"whose log ends at entry {request.LastIndex} of term {request.LastTerm}.");

@@ -7,7 +7,7 @@ namespace Quorate.Simulation.Checking;
 /// installed (S-11), and neither refers to a snapshot that is deleted (S-42). A segment is opened in order: the earlier entries, its header
 /// and a tail mark that names it are each flushed before the next is written, and then its records follow without a gap or an overlap
 /// (kernel/docs/design/storage.md#segments). The journal keeps all entries after the oldest snapshot that is kept, and has flushed the last
-/// entry of a snapshot of its own member before the superblock names that snapshot.
+/// entry of a snapshot of its own member before the superblock names that snapshot. It never names one for which a request has failed.
 /// </summary>
 /// <remarks>
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
@@ -40,6 +40,10 @@ internal sealed class DiskFirst(World world) : MemberChecker
         public LogPosition NewestSegmentEnd { get; set; }
         /// <summary>The segment that was flushed last.</summary>
         public ulong FlushedSegment { get; set; }
+        /// <summary>The snapshot of each pending write or flush.</summary>
+        public Dictionary<DiskTicket, ulong> SnapshotRequests { get; } = [];
+        /// <summary>The snapshots with a failed write or flush. A later flush that succeeds does not make them durable.</summary>
+        public HashSet<ulong> FailedSnapshots { get; } = [];
     }
 
     private readonly Member?[] _members = new Member?[byte.MaxValue + 1];   // by id
@@ -147,11 +151,13 @@ internal sealed class DiskFirst(World world) : MemberChecker
                 when SuperblockImage.Read(bytes, 0, out var image, FormatVersion.ForTests) == BlockCondition.Valid:
                 ref var slot = ref known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes];
                 if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index
-                    && world.Members[world.NodeOf(member)] is { Disk.HasFailed: false, Server.Raft.IsImportRejected: false })
+                    && world.Members[world.NodeOf(member)] is { Disk.MayHaveLostData: false, Server.Raft.IsImportRejected: false })
                     Report($"Member {member} replaces its snapshot up to entry {slot.Snapshot.Position.Index} by an older one.");
                 if (NamesOwnSnapshot(image.State, slot) && image.State.Snapshot.Position.Index > known.Flushed)
                     Report($"Member {member} names its snapshot up to entry {image.State.Snapshot.Position.Index}; "
                         + $"its disk has flushed the log up to entry {known.Flushed}.");
+                if (known.FailedSnapshots.Contains(image.State.Snapshot.Number))
+                    Report($"Member {member} names snapshot {image.State.Snapshot.Number}, although a write or flush of it has failed.");
                 slot = image.State;
                 Holds(member, slot.Snapshot.Position);
                 break;
@@ -171,6 +177,9 @@ internal sealed class DiskFirst(World world) : MemberChecker
                     if (end > state?.OldestSnapshotIndex && !IsSetAsideImport(member, request.Place.File))
                         Report($"Member {member} deletes entry {end}, but keeps a snapshot up to entry {state.OldestSnapshotIndex}.");
                 break;
+            case (EffectKind.DiskWrite or EffectKind.DiskFlush, DiskFileKind.Snapshot):
+                known.SnapshotRequests[request.Ticket] = request.Place.File.Number;
+                break;
             case (EffectKind.DiskDrop, DiskFileKind.Snapshot):
                 Drops(member, known, request.Place.File.Number);
                 break;
@@ -184,7 +193,11 @@ internal sealed class DiskFirst(World world) : MemberChecker
     /// <summary>Records a completed disk request.</summary>
     public override void DiskDone(MemberComputer member, DiskTicket ticket, DiskOutcome outcome)
     {
-        if (outcome != DiskOutcome.Done || _members[member.Id.Value] is not { } known)
+        if (_members[member.Id.Value] is not { } known)
+            return;
+        if (known.SnapshotRequests.Remove(ticket, out var snapshot) && outcome != DiskOutcome.Done)
+            known.FailedSnapshots.Add(snapshot);
+        if (outcome != DiskOutcome.Done)
             return;
         if (known.StateFlush == ticket)
             known.WrittenStates.CopyTo(known.States, 0);

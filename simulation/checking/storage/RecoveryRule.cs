@@ -15,7 +15,7 @@ internal sealed class RecoveryRule(World world) : MemberChecker
     public override void Recovered(MemberComputer member)
     {
         var end = member.Server!.Flushed;
-        if (!member.Disk.HasFailed && !DurableLog.Of(member.Disk).HasAllUpTo(end))
+        if (!member.Disk.MayHaveLostData && !DurableLog.Of(member.Disk).HasAllUpTo(end))
             Report($"Member {member.Id} starts with a log up to entry {end.Index}, of which a loss of power would take a part.");
     }
 
@@ -28,7 +28,7 @@ internal sealed class RecoveryRule(World world) : MemberChecker
         if (raft.Log.Last < acknowledged && (forgets || kind is PeerKind.PreVote or PeerKind.Vote))
             Report($"Member {member.Id} had acknowledged the committed entry {acknowledged}. Its log ends at entry {raft.Log.Last}, and it "
                 + $"{(forgets ? "does not know the whole loss" : "starts an election")}.");
-        if (acknowledged > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed
+        if (acknowledged > LogIndex.Zero && !raft.IsIntact && !member.Disk.MayHaveLostData
             && world.TakeoverRule?.HasRejectedImport(member.Id) != true)
             Report($"Member {member.Id} considers its journal corrupt, although its disk had no errors.");
         if (kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && member.Settings.FlushBeforeReply && raft.IsIntact)

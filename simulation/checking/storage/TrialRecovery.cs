@@ -26,8 +26,10 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
     /// <inheritdoc/>
     public override void Inspect(TrueTime now)
     {
-        if (_trials == TrialsMax || world.Phase == Phase.WarmUp || world.Scenario.HasPrograms
-            || world.Members[_chance.Below(world.Members.Length)] is not { IsUp: true, IsReading: false, Disk.HasFailed: false } member)
+        if (_trials == TrialsMax || world.Phase == Phase.WarmUp || world.Scenario.HasPrograms)
+            return;
+        var member = world.Members[_chance.Below(world.Members.Length)];
+        if (!member.IsUp || member.IsReading || member.Disk.MayHaveLostData)
             return;
         var (flushed, raft) = (world.DiskFirst!.FlushedBy(member.Id), member.Server!.Raft);
         if (flushed == LogIndex.Max || raft.Committed == LogIndex.Zero || !raft.IsIntact)

@@ -34,7 +34,7 @@ internal sealed class SimDisk(
     private RandomStream _timing = timing;
     private RandomStream _chance = chance;
     private readonly List<(FaultCue Cue, DiskFileKind Kind, Func<bool> Then)> _awaited = [];
-    private bool _hasFailed;
+    private bool _hasFailedChange, _wasReverted;
     private readonly Dictionary<DiskFileKind, TrueTime> _hangsUntil = [];
     private TrueTime _stalledUntil, _lastStallEnd;
 
@@ -62,8 +62,11 @@ internal sealed class SimDisk(
     /// <summary>Whether a flush has failed since the last loss of power.</summary>
     public bool HasFailedFlush { get; private set; }
 
-    /// <summary>Whether a change of the disk ever failed, or its data were damaged.</summary>
-    public bool HasFailed => _hasFailed || Damage.HasHappened;
+    /// <summary>Whether data that was reported as flushed may be gone. A request that reports its failure destroys no such data.</summary>
+    public bool MayHaveLostData => _wasReverted || Damage.HasHappened;
+
+    /// <summary>Whether the current server has a reason to stop: one of its changes has failed, or the disk may have lost data.</summary>
+    public bool HasFailed => _hasFailedChange || MayHaveLostData;
 
     /// <summary>The injected damage to flushed data.</summary>
     public DiskDamage Damage { get; } = damage;
@@ -143,7 +146,7 @@ internal sealed class SimDisk(
         }
         var outcome = Perform(request, out var found);
         if (request.Kind is not (EffectKind.DiskRead or EffectKind.DiskList))
-            _hasFailed |= outcome is DiskOutcome.Full or DiskOutcome.Failed;
+            _hasFailedChange |= outcome is DiskOutcome.Full or DiskOutcome.Failed;
         else if (outcome is DiskOutcome.Failed)
             _unreadable.Add(request.Place.File);
         pool.Return(request.Bytes);
@@ -163,6 +166,14 @@ internal sealed class SimDisk(
         }
         _open.Clear();
         _unreadable.Clear();
+        _hasFailedChange = false;
+    }
+
+    /// <summary>Drops the cached data that a failed flush has given up, as a host does before it reads the files.</summary>
+    public void DropGivenUp()
+    {
+        foreach (var file in Files)
+            file.DropGivenUp();
     }
 
     /// <summary>Handles a loss of power.</summary>
@@ -205,7 +216,7 @@ internal sealed class SimDisk(
     public void Revert()
     {
         Load(_copy);
-        _hasFailed = true;
+        _wasReverted = true;
     }
 
     public void Load((DiskFile Name, byte[] Bytes)[] files)

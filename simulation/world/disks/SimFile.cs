@@ -149,6 +149,22 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         TrimUnflushed(kept);
     }
 
+    /// <summary>Gives the sectors that a failed flush has given up the content that they have on the disk.</summary>
+    public void DropGivenUp()
+    {
+        var kept = 0;
+        foreach (var (sector, durable) in _unflushed.AsSpan(0, Unflushed))
+            if (_sectors[sector].IsGivenUp)
+            {
+                var cached = _sectors[sector].Number;
+                _sectors[sector].Number = durable;
+                ReleaseDurable(sector, cached);
+            }
+            else
+                _unflushed[kept++] = (sector, durable);
+        TrimUnflushed(kept);
+    }
+
     /// <summary>Applies a loss of power: each unflushed sector has its old or new content. Returns the number of sectors lost.</summary>
     public int Crash(CrashMode mode, ref RandomStream chance)
     {

@@ -122,6 +122,27 @@ public class SimDiskTests
     }
 
     [Fact]
+    public void After_a_failed_flush_the_next_server_reads_only_what_the_disk_has()
+    {
+        var bench = new DiskHarness(6);
+        bench.Write(File, 0, Filled(8_000, 1));
+        bench.Flush(File);
+        bench.Settle();
+        bench.Write(File, 0, Filled(8_000, 2));
+        bench.Disk.FailingFlushes = 1_000_000;
+        bench.Flush(File);
+        bench.Settle();
+        Assert.True(bench.Disk.HasFailed);
+
+        bench.Disk.Kill();
+        bench.Disk.DropGivenUp();
+        Assert.False(bench.Disk.HasFailed);
+        var found = bench.Contents(File)[..8_000];
+        Assert.Equal([1, 2], found.Distinct().Order());
+        Assert.Equal(found, Assert.Single(bench.Disk.Flushed()).Bytes);
+    }
+
+    [Fact]
     public void Data_of_a_false_flush_is_lost_in_a_crash_and_the_member_must_not_return()
     {
         var bench = new DiskHarness(5);
