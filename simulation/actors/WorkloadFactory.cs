@@ -10,7 +10,7 @@ internal static class WorkloadFactory
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
         LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName, Registrant.ChangingName,
         FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter, ScriptedClient.Name, Registrant.FailingName, RawClient.HastyName,
-        BatchWriter.Name, ContainerUser.Name, TtlNodeOwner.Name, Recycler.Name, MonitoringClient.Name, JavaPoller.Name,
+        BatchWriter.Name, ContainerUser.Name, TtlNodeOwner.Name, Recycler.Name, MonitoringClient.Name, JavaPoller.Name, Filler.Name,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -31,6 +31,7 @@ internal static class WorkloadFactory
             ContainerUser.Name => new ContainerUser(plan, ports),
             TtlNodeOwner.Name => new TtlNodeOwner(plan, ports),
             Recycler.Name => new Recycler(plan, ports),
+            Filler.Name => new Filler(plan, ports, progress, world.Scenario.Limits.FrameBytes),
             MonitoringClient.Name => new MonitoringClient(plan, ports),
             Intruder.Name => new Intruder(plan, ports, world.HistoryCheckers.Expiry),
             Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), world.Checkers, callee => Call(world, plan.Number, callee)),

@@ -17,7 +17,7 @@ internal static class BadLinks
             Disk = new() { Stalls = 0 },
             Clients = [quiet.Clients[0] with { ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 300, 5000)) }],
         };
-        return chance.Below(10) switch
+        var impaired = chance.Below(10) switch
         {
             0 => Deployments.WithFaults(scenario, [Impair("follower", ref chance)]),
             1 => Deployments.WithFaults(scenario, scenario.Ids.Select(static id => $"at 10s congest {id} -> others for 53s by 40ms")),
@@ -26,6 +26,21 @@ internal static class BadLinks
             5 => WithSlewingLeader(scenario, [], ref chance),
             6 => WithSlewingLeader(scenario, [Impair("leader", ref chance)], ref chance),
             _ => WithSickFavorite(scenario, ref chance),
+        };
+        return WithFailingHandover(impaired);
+    }
+
+    /// <summary>In two of three scenarios, loses what a leader sends as it begins to hand over. It must carry on, and try again.</summary>
+    private static Scenario WithFailingHandover(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm failing handover");
+        if (chance.Below(3) == 0)
+            return scenario;
+        var links = $"{string.Join(',', scenario.Ids)} -> others";
+        var loss = Pick(ref chance, $"cut {links} for 300ms", $"drop {links} for 2s timeoutNow");
+        return Deployments.WithFaults(scenario, [$"at 10s {loss} on transferBegun"]) with
+        {
+            Network = scenario.Network with { Datagrams = true },
         };
     }
 

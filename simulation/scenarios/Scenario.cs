@@ -397,7 +397,7 @@ internal sealed record ClientPlan
     /// <summary>The witness on the client's computer. It survives a kill of the client, but not a crash.</summary>
     public WitnessKind Witness { get; init; }
 
-    /// <summary>The bytes of data in each write of a flooder.</summary>
+    /// <summary>The bytes of data in each write of a flooder, or in each znode of a filler.</summary>
     public int WriteBytes { get; init; }
 
     /// <summary>What <see cref="Checking.LoadRecovery"/> demands for the client.</summary>

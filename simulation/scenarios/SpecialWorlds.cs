@@ -2,11 +2,29 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The worlds of the swarm that have a single purpose. Random faults would destroy the state that they need.</summary>
+/// <summary>The worlds of the swarm that have a single purpose. Many random faults would destroy the state that they need.</summary>
 internal static partial class SpecialWorlds
 {
     private static List<ClientPlan> Crowd(int count, string workload, TimeSpan thinkTime) =>
         [.. Enumerable.Range(1, count).Select(number => Endless(number, workload, thinkTime, TimeSpan.FromSeconds(8)))];
+
+    /// <summary>
+    /// Adds a few ordinary faults to a quarter of the scenarios. What a world expects of its own faults does not follow then, so only the
+    /// general properties are checked.
+    /// </summary>
+    public static Scenario WithOrdinaryFaults(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm additional faults");
+        if (chance.Below(4) > 0)
+            return scenario;
+        var faults = new SwarmFaults(scenario, budget: new(Patterns: Pick(ref chance, 1, 3, 6))).DrawAdditional();
+        return scenario with
+        {
+            Faults = [.. scenario.Faults.Concat(faults).OrderBy(static fault => fault.At)],
+            Clients = [.. scenario.Clients.Select(static plan => plan with { Promise = Promise.None })],
+            Expectations = [],
+        };
+    }
 
     /// <summary>Returns a healthy world with a steady writer, whose journals keep all entries.</summary>
     public static Scenario Quiet(Scenario scenario) => new()

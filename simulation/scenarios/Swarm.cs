@@ -18,13 +18,21 @@ internal static class Swarm
     /// <summary>Returns whether a campaign runs a seed twice, to check that both runs have the same digest. One seed in 16 does.</summary>
     public static bool RunsTwice(ulong seed) => new RandomStream(seed, "second run").Below(16) == 0;
 
-    /// <summary>Adds the ordinary faults and their variations to a scenario without faults.</summary>
-    public static Scenario DrawOrdinary(Scenario scenario)
+    /// <summary>Returns a scenario of the ordinary world: a dense storm, or one within a budget that has a lull and more data.</summary>
+    public static Scenario DrawOrdinaryWorld(Scenario plain)
     {
-        var regular = SwarmClients.Vary(WithFaults(scenario));
+        var budget = FaultBudget.Draw(plain);
+        var scenario = SwarmWorlds.WithMonitoring(DrawOrdinary(plain, budget));
+        return budget is null ? scenario : SwarmData.Vary(budget.WithLull(scenario));
+    }
+
+    /// <summary>Adds the ordinary faults and their variations to a scenario without faults. Without a budget the storm is dense.</summary>
+    public static Scenario DrawOrdinary(Scenario scenario, FaultBudget? budget = null)
+    {
+        var regular = SwarmClients.Vary(WithFaults(scenario, budget));
         if (scenario.Members > 1 && scenario.Choice("swarm priorities") is var priorities && priorities.Below(3) == 0)
             regular = regular with { Priorities = [.. regular.Ids.Select(_ => priorities.Below(3))] };
-        var varied = scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
+        var varied = scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular, budget);
         varied = scenario.Choice("swarm buffers").Below(6) == 0 ? SwarmWorlds.WithSmallBuffers(varied) : varied;
         return Deployments.Vary(SwarmWorlds.WithWitnesses(varied));
     }
@@ -65,7 +73,7 @@ internal static class Swarm
     }
 
     /// <summary>Adds special clients and the ordinary faults.</summary>
-    private static Scenario WithFaults(Scenario scenario)
+    private static Scenario WithFaults(Scenario scenario, FaultBudget? budget)
     {
         var voters = scenario.Members;
         var hasQueues = scenario.Choice("swarm queues").Below(3) == 0;
@@ -73,10 +81,10 @@ internal static class Swarm
         if (voters > 1 && scenario.Choice("swarm operator").Below(4) == 0)
             scenario = WithOperator(scenario);
         else if (voters > 1 && scenario.Choice("swarm succession").Below(24) == 0)
-            return scenario with { Faults = new SwarmFaults(scenario).DrawStaleLeaders() };
+            return scenario with { Faults = new SwarmFaults(scenario, budget: budget).DrawStaleLeaders() };
         else if (hasQueues && scenario.Choice("swarm tenures").Below(2) == 0)
-            return scenario with { Faults = new SwarmFaults(scenario).DrawForLocks() };
-        return scenario with { Faults = new SwarmFaults(scenario).Draw() };
+            return scenario with { Faults = new SwarmFaults(scenario, budget: budget).DrawForLocks() };
+        return scenario with { Faults = new SwarmFaults(scenario, budget: budget).Draw() };
     }
 
     /// <summary>

@@ -35,7 +35,17 @@ internal sealed partial class SwarmFaults
             LoseTailMark(ref mark);
         if (scenario.HasQueues && scenario.Servers > 1)
             DrawSeries("holder in minority", oneIn: 2, IsolateWithHolder);
+        if (budget is not null)
+            DrawAmongWorkingMembers();
         return InOrder();
+    }
+
+    /// <summary>Draws the patterns that need a cluster at work, which a dense storm rarely has.</summary>
+    private void DrawAmongWorkingMembers()
+    {
+        DrawSeries("brief disk errors", oneIn: 4, FailDiskBriefly);
+        if (scenario.Servers > 1)
+            DrawSeries("slow return", oneIn: 6, ReturnSlowly);
     }
 
     /// <summary>Draws a pattern a few times or many times, in some of the seeds.</summary>
@@ -45,7 +55,7 @@ internal sealed partial class SwarmFaults
         if (chance.Below(oneIn) != 0)
             return;
         for (var times = Swarm.Pick(ref chance, 1, 3, 8); times > 0; times--)
-            pattern(ToMilliseconds(scenario.WarmUp + chance.Between(TimeSpan.Zero, scenario.Storm)), ref chance);
+            _faults.AddRange(DrawPattern(pattern, AnyTime(ref chance), ref chance));
     }
 
     private Fault Enable(TimeSpan at, ref RandomStream chance) =>
@@ -75,6 +85,30 @@ internal sealed partial class SwarmFaults
         Cue = Swarm.Pick(ref chance, FaultCue.Before, FaultCue.After),
         FileKind = Swarm.Pick(ref chance, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark),
     });
+
+    /// <summary>
+    /// Lets a disk fail just when its member has something to store. Longer errors nearly always hit the journal first, and stop the
+    /// member before it writes another file.
+    /// </summary>
+    private void FailDiskBriefly(TimeSpan at, ref RandomStream chance)
+    {
+        var kind = Swarm.Pick(ref chance, FaultKind.FailFlushes, FaultKind.FailFlushes, FaultKind.FailWrites, FaultKind.Full);
+        var moment = Swarm.Pick(
+            ref chance, Failpoint.SnapshotBegun, Failpoint.SnapshotBegun, Failpoint.SnapshotBegun, Failpoint.SnapshotReceived,
+            Failpoint.SnapshotInstalled, Failpoint.Recovered, Failpoint.Elected, Failpoint.Truncated);
+        var lasts = TimeSpan.FromMilliseconds(Swarm.Pick(ref chance, 2, 10, 50));
+        Add(For(lasts, at, kind, AllMembers) with { Amount = kind == FaultKind.Full ? 0 : 500_000, Trigger = moment });
+        if (moment == Failpoint.SnapshotBegun)
+            Add(At(at + TimeSpan.FromMilliseconds(1), FaultKind.Snapshot, AnyMemberOrLeader(ref chance)));
+    }
+
+    /// <summary>Cuts a member off, and lets it catch up over slow links while the others go on writing.</summary>
+    private void ReturnSlowly(TimeSpan at, ref RandomStream chance)
+    {
+        var (member, away) = (AnyMember(ref chance), ForAWhile(ref chance));
+        CutOff(at, away, member);
+        SlowLinks(at + away, member, ref chance);
+    }
 
     /// <summary>Lets reads fail while a member starts, or while it reads for a member that is behind.</summary>
     private void FailReads(TimeSpan at, ref RandomStream chance)

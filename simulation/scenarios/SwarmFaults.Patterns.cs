@@ -93,6 +93,15 @@ internal sealed partial class SwarmFaults
             Add(For(lasts, at, FaultKind.Clog, one) with { Receivers = [other] });
     }
 
+    /// <summary>Congests the links of a member, or makes them lose packets.</summary>
+    private void SlowLinks(TimeSpan at, FaultTarget member, ref RandomStream chance)
+    {
+        var fault = For(ForAWhile(ref chance), at, FaultKind.Congest, member) with { Receivers = [FaultTarget.Others], BothWays = true };
+        Add(chance.Below(3) > 0
+            ? fault with { Amount = Swarm.Pick(ref chance, 20, 60, 150) }
+            : fault with { Kind = FaultKind.Retransmit, Amount = Swarm.Pick(ref chance, 100_000, 300_000) });
+    }
+
     /// <summary>Clogs links one after the other and frees them in another order.</summary>
     private void Swizzle(TimeSpan at, ref RandomStream chance)
     {
@@ -157,6 +166,8 @@ internal sealed partial class SwarmFaults
 
     /// <summary>Rounds a time down to milliseconds.</summary>
     private static TimeSpan ToMilliseconds(TimeSpan at) => new(at.Ticks / TimeSpan.TicksPerMillisecond * TimeSpan.TicksPerMillisecond);
+
+    private TimeSpan AnyTime(ref RandomStream chance) => ToMilliseconds(scenario.WarmUp + chance.Between(TimeSpan.Zero, scenario.Storm));
 
     private static TimeSpan ForAWhile(ref RandomStream chance) => TimeSpan.FromMilliseconds(500 + chance.Below(3000));
 

@@ -3,10 +3,12 @@ namespace Quorate.Simulation;
 /// <summary>Draws the faults of a swarm scenario, kind by kind. Some kinds are absent. Each has its own rate and random stream.</summary>
 /// <param name="scenario">The scenario without faults.</param>
 /// <param name="rates">The possible classes, intervals and durations, or null for those of the swarm.</param>
-internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates = null)
+/// <param name="budget">The limit on the faults, or null for a dense storm.</param>
+internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates = null, FaultBudget? budget = null)
 {
     private readonly FaultRates _rates = rates ?? FaultRates.ForSwarm;
     private readonly List<Fault> _faults = [];
+    private readonly List<List<Fault>> _commonPatterns = [];   // those that count toward the budget
 
     /// <summary>Adds a pattern of faults that begins at the given time.</summary>
     private delegate void Pattern(TimeSpan at, ref RandomStream chance);
@@ -25,6 +27,18 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         if (scenario.Servers > 1)
             DrawBetweenMembers();
         return InOrder();
+    }
+
+    /// <summary>Draws faults to add to a world that has its own. They leave its members and its data alone.</summary>
+    public IEnumerable<Fault> DrawAdditional()
+    {
+        foreach (var moment in Enum.GetValues<Failpoint>().Where(static point => point >= Failpoints.FirstMoment))
+        {
+            var chance = scenario.Choice($"swarm fault {moment}");
+            if (chance.Below(5) == 0)
+                Add(Disturb(AnyTime(ref chance), ref chance) with { Trigger = moment });
+        }
+        return Draw().Where(static fault => !fault.IsDamage && fault.Kind != FaultKind.Reconfig);
     }
 
     /// <summary>Draws faults for tests of locks. Only clients fail, mostly lock holders, so no other fault hides a fencing error.</summary>
@@ -62,8 +76,13 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         return InOrder();
     }
 
+    /// <summary>Returns all faults by time, with a random choice of the common patterns that fits the budget.</summary>
     private List<Fault> InOrder()
     {
+        var chance = scenario.Choice("swarm faults within budget");
+        while (_commonPatterns.Count > budget?.Patterns)
+            _commonPatterns.RemoveAt(chance.Below(_commonPatterns.Count));
+        _faults.AddRange(_commonPatterns.SelectMany(static pattern => pattern));
         _faults.Sort(static (a, b) => a.At != b.At ? a.At.CompareTo(b.At) : string.CompareOrdinal(FaultText.Print(a), FaultText.Print(b)));
         return _faults;
     }
@@ -174,6 +193,8 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             DrawKind(Faults.Delays, "held frames", (at, ref chance) => FilterFrames(FaultKind.Hold, at, ref chance));
             DrawKind(Faults.Partitions, "only beats", OnlyHeartbeats);
         }
+        if (budget is not null)   // a slow link matters only while the cluster works
+            DrawKind(Faults.Delays, "slow links", (at, ref chance) => SlowLinks(at, AnyMemberOrLeader(ref chance), ref chance));
         if (scenario.ChangesMembers)
             Reconfigure();
         if (OutsideCore().Count > 0)
@@ -218,6 +239,24 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             return;
         var mean = rare ? scenario.Storm : TimeSpan.FromMilliseconds(Swarm.Pick(ref chance, _rates.Intervals));
         for (var at = chance.Exponential(mean); at < scenario.Storm; at += chance.Exponential(mean))
-            pattern(ToMilliseconds(scenario.WarmUp + at), ref chance);
+        {
+            var faults = DrawPattern(pattern, ToMilliseconds(scenario.WarmUp + at), ref chance);
+            if (rare)
+                _faults.AddRange(faults);
+            else
+                _commonPatterns.Add(faults);
+        }
+    }
+
+    /// <summary>Returns the faults of a pattern without adding them. One that the lull would tear apart begins after it.</summary>
+    private List<Fault> DrawPattern(Pattern pattern, TimeSpan at, ref RandomStream chance)
+    {
+        var first = _faults.Count;
+        pattern(at, ref chance);
+        var faults = _faults[first..];
+        _faults.RemoveRange(first, faults.Count);
+        if (budget?.LullAt is not { } lullAt || at >= lullAt || faults.TrueForAll(fault => fault.At < lullAt))
+            return faults;
+        return faults.ConvertAll(fault => fault with { At = fault.At + (lullAt - at) });
     }
 }

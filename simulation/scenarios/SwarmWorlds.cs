@@ -6,7 +6,7 @@ namespace Quorate.Simulation;
 internal static class SwarmWorlds
 {
     /// <summary>Adds irregularities to a scenario that has its ordinary faults.</summary>
-    public static Scenario Vary(Scenario scenario)
+    public static Scenario Vary(Scenario scenario, FaultBudget? budget)
     {
         var chance = scenario.Choice("swarm worlds");
         if (chance.Below(16) > 0)
@@ -46,7 +46,7 @@ internal static class SwarmWorlds
             // Deep states need time without other faults.
             Faults = chance.Below(3) > 0 ? scenario.Faults : [.. scenario.Faults.Where(static fault => fault.Kind == FaultKind.Reconfig)],
         };
-        return scenario with { Faults = new SwarmFaults(scenario).DrawIrregular() };
+        return scenario with { Faults = new SwarmFaults(scenario, budget: budget).DrawIrregular() };
     }
 
     /// <summary>Gives the contenders of every fourth world with locks a witness each, and kills holders.</summary>

@@ -7,8 +7,12 @@ namespace Quorate.Simulation;
 /// <param name="Purpose">What the world tests, in one line.</param>
 /// <param name="MembersMin">The fewest voters for which the world is drawn.</param>
 /// <param name="MembersMax">The most voters for which the world is drawn.</param>
+/// <param name="AddsFaults">
+/// Whether some seeds get ordinary faults on top. False if the world draws them itself, or if they would exceed the fault model.
+/// </param>
 internal sealed record WorldKind(
-    string Name, int Weight, Func<Scenario, Scenario> Draw, string Purpose, int MembersMin = 1, int MembersMax = Scenario.MembersMax)
+    string Name, int Weight, Func<Scenario, Scenario> Draw, string Purpose, int MembersMin = 1, int MembersMax = Scenario.MembersMax,
+    bool AddsFaults = true)
 {
     /// <summary>Returns whether the world is drawn for a number of voters. Null lets the seed decide, and is always allowed.</summary>
     public bool Allows(int? members) => members is null || (members >= MembersMin && members <= MembersMax);
@@ -24,8 +28,9 @@ internal sealed record WorldKind(
         var plain = Swarm.DrawPlain(seed, members);
         if (!Allows(plain.Members))
             plain = Swarm.DrawPlain(seed, Math.Clamp(plain.Members, MembersMin, MembersMax));
+        var scenario = AddsFaults ? SpecialWorlds.WithOrdinaryFaults(Draw(plain)) : Draw(plain);
         // These come last, because many worlds keep little of the plain scenario.
-        return Draw(plain) with
+        return scenario with
         {
             HasAuditLog = plain.Choice("swarm audit log").Below(4) == 0,
             HasLongCalm = plain.Choice("swarm long calm").Below(16) == 0,

@@ -6,8 +6,8 @@ namespace Quorate.Simulation;
 internal static class WorldKinds
 {
     public static WorldKind Ordinary { get; } =
-        new("ordinary", Weight: 439, static plain => SwarmWorlds.WithMonitoring(Swarm.DrawOrdinary(plain)),
-            "Random clients and settings meet random network, disk, clock and process faults.");
+        new("ordinary", Weight: 475, Swarm.DrawOrdinaryWorld,
+            "Random clients and settings meet random network, disk, clock and process faults.", AddsFaults: false);
 
     /// <summary>All worlds. Their weights add up to roughly 1,000.</summary>
     public static IReadOnlyList<WorldKind> All { get; } =
@@ -24,17 +24,17 @@ internal static class WorldKinds
 
         // Operations and applications
         new("autopilot", Weight: 50, AutopilotWorld.Draw,
-            "The autopilot changes the membership while member lists differ and disks are lost or return."),
+            "The autopilot changes the membership while member lists differ and disks are lost or return.", AddsFaults: false),
         new("takeover", Weight: 16, Migrations.DrawTakeover,
-            "Members take over from ZooKeeper, some of them late or with a crash."),
+            "Members take over from ZooKeeper, some of them late or with a crash.", AddsFaults: false),
         new("export", Weight: 16, Migrations.DrawExport,
-            "An export to ZooKeeper stops all writes, and must lose none."),
+            "An export to ZooKeeper stops all writes, and must lose none.", AddsFaults: false),
         new("two-clusters", Weight: 16, Migrations.DrawStrangers,
-            "A wrong address or a swapped disk connects two clusters, which must not mix.", MembersMin: 2),
+            "A wrong address or a swapped disk connects two clusters, which must not mix.", MembersMin: 2, AddsFaults: false),
         new("cutovers", Weight: 28, Deployments.WithCutovers,
-            "The cluster is restored from a backup or imported while its clients keep running."),
+            "The cluster is restored from a backup or imported while its clients keep running.", AddsFaults: false),
         new("discovery", Weight: 31, DiscoveryWorld.Draw,
-            "Calls to a service must continue while callers or instances lose the cluster."),
+            "Calls to a service must continue while callers or instances lose the cluster.", AddsFaults: false),
         new("ttl-nodes", Weight: 8, static plain => WithTtlNodes(Quiet(plain)),
             "Containers with data must follow their expired TTL children, through restarts and leader changes."),
 
@@ -72,9 +72,9 @@ internal static class WorldKinds
         new("restart-at-install", Weight: 13, static plain => WithRestartAtInstall(Quiet(plain)),
             "A member loses power while it installs a snapshot.", MembersMin: 3),
         new("reverted-disk", Weight: 13, static plain => WithRevertedDisk(Quiet(plain)),
-            "A member starts on an older copy of its disk, and must stop.", MembersMin: 3),
+            "A member starts on an older copy of its disk, and must stop.", MembersMin: 3, AddsFaults: false),
         new("accepted-copy", Weight: 8, static plain => WithAcceptedCopy(Quiet(plain)),
-            "A member starts on an older copy of its disk when no other member can tell.", MembersMin: 3),
+            "A member starts on an older copy of its disk when no other member can tell.", MembersMin: 3, AddsFaults: false),
         new("repair-by-observer", Weight: 6, static plain => WithRepairByObserver(Quiet(plain)),
             "Only an observer has the entries that a corrupt voter lost.", MembersMin: 3),
         new("repair-by-snapshot", Weight: 8, static plain => WithRepairBySnapshot(WithRepairByObserver(Quiet(plain))),
@@ -86,9 +86,9 @@ internal static class WorldKinds
         new("corruption-at-catch-up", Weight: 11, static plain => WithDamageAtCatchUp(WithRestartAtInstall(Quiet(plain))),
             "A snapshot is corrupt when a follower must catch up.", MembersMin: 3),
         new("corruption-after-shrinking", Weight: 8, static plain => WithDamageAfterShrinking(Quiet(plain)),
-            "The last voter finds its snapshot corrupt, and must refuse to start.", MembersMin: 3),
+            "The last voter finds its snapshot corrupt, and must refuse to start.", MembersMin: 3, AddsFaults: false),
         new("corruption-after-growing", Weight: 10, static plain => WithDamageAfterGrowing(Quiet(plain)),
-            "New voters must repair the corrupt member from which the cluster grew.", MembersMin: 3),
+            "New voters must repair the corrupt member from which the cluster grew.", MembersMin: 3, AddsFaults: false),
         new("corrupt-old-leader", Weight: 8, static plain => WithDamageOfFormerLeader(Quiet(plain)),
             "A deposed leader's journal is corrupted while it has entries that no other member has.", MembersMin: 3),
 
@@ -126,7 +126,7 @@ internal static class WorldKinds
 
         // Load and memory
         new("fleets", Weight: 31, FleetWorld.Draw,
-            "40 to 10,000 clients register, watch and wait for a lock through an outage."),
+            "40 to 10,000 clients register, watch and wait for a lock through an outage.", AddsFaults: false),
         new("overload", Weight: 31, OverloadWorld.Draw,
             "A steady load must recover from stalled disks, bulk writes or a reconnect storm."),
         new("busy-processors", Weight: 2, Deployments.BusyProcessors,
@@ -138,9 +138,9 @@ internal static class WorldKinds
         new("default-limits", Weight: 1, WithShippedLimits,
             "72,000 writes fill a log with the default limits, and the leader fails."),
         new("little-memory", Weight: 14, WithLittleMemory,
-            "Slow and fast clients read large znodes from members with little memory."),
+            "Slow and fast clients read large znodes from members with little memory.", AddsFaults: false),
         new("reused-slots", Weight: 14, WithReusedSlots,
-            "New znodes reuse the memory of deleted ones whose replies are cached."),
+            "New znodes reuse the memory of deleted ones whose replies are cached.", AddsFaults: false),
     ];
 
     /// <summary>Returns the world with a name, or null if there is none.</summary>

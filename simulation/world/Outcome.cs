@@ -18,5 +18,7 @@ internal sealed record Outcome(
 
     public Load StormLoad { get; init; }
 
+    public UsefulWork UsefulWork { get; init; }
+
     public static Outcome Of(Scenario scenario) => new World(scenario).Run();
 }

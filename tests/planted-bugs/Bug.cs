@@ -359,6 +359,12 @@ internal enum Bug
     [Planted("Snapshots", 1, "The superblock names a snapshot that is written and not flushed.")]
     SnapshotNotFlushed,
 
+    [Planted("Failed disk requests", 3, "A failed flush of a snapshot counts as successful, and the journal is trimmed behind it.")]
+    SnapshotFlushErrorIgnored,
+
+    [Planted("Memory", 3, "A chunk of a large size class gets one block more than a place can address, so values overlap.")]
+    LargeBlockOverflows,
+
     [Planted("Corrupt members", 3, "Further damage during a repair replaces the repair target with an earlier one.")]
     RepairTargetLowered,
 

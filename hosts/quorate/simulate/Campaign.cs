@@ -26,6 +26,9 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>The sum of the digests of all runs, which does not depend on their order.</summary>
     public UInt128 Digest { get; private set; }
 
+    /// <summary>What the runs of the ordinary world achieved. Many other worlds have few writes on purpose.</summary>
+    public UsefulWorkSummary OrdinaryWork { get; } = new();
+
     public List<(ExcuseReason Reason, ulong Seed)> Excused { get; } = [];
 
     /// <summary>Whether all seeds have run, or the time is over.</summary>
@@ -70,6 +73,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
                 Digest += UInt128.Parse(outcome.Digest, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
                 if (outcome.Excuse is { } excuse)
                     Excused.Add((excuse.Reason, seed));
+                if (world == WorldKinds.Ordinary)
+                    OrdinaryWork.Add(outcome.UsefulWork);
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
                 if ((outcome.Violation is not null || !repeats) && (Found is null || seed < Found.Value.Outcome.Scenario.Seed))

@@ -82,6 +82,12 @@ public class BasicWorldTests
     [InlineData("autopilot", 202701024006465, null), InlineData("two-clusters", 202701024007643, null)]
     [InlineData("autopilot", 202701025000467, null), InlineData("autopilot", 202701026005791, null)]
     [InlineData("autopilot", 202701027005182, null)]
-    public void A_seed_that_once_revealed_a_bug_breaks_no_property(string world, long seed, int? members) =>
-        Assert.Null(Outcome.Of(WorldKinds.Named(world).Expand((ulong)seed, members)).Violation);
+    public void A_seed_that_once_revealed_a_bug_breaks_no_property(string world, long seed, int? members)
+    {
+        // These seeds revealed their bugs in dense storms, and without additional faults.
+        var kind = WorldKinds.Named(world) with { AddsFaults = false };
+        if (kind == WorldKinds.Ordinary)
+            kind = kind with { Draw = static plain => SwarmWorlds.WithMonitoring(Swarm.DrawOrdinary(plain)) };
+        Assert.Null(Outcome.Of(kind.Expand((ulong)seed, members)).Violation);
+    }
 }

@@ -104,6 +104,15 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_campaign_says_what_its_ordinary_runs_achieved()
+    {
+        var (_, output, _) = await Simulate("--world", "ordinary", "--seeds", "3", "--members", "1");
+        var writes = Enumerable.Range(1, 3).Select(static seed => Outcome.Of(WorldKinds.Ordinary.Expand((ulong)seed, 1)).UsefulWork.Writes);
+        var median = writes.Order().ElementAt(1).ToString("N0", CultureInfo.InvariantCulture);
+        Assert.Contains($"ordinary runs: 3, with a median of {median} successful writes", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_excused_run_says_why_and_that_safety_was_checked()
     {
         var (code, output, errors) = await Simulate("--replay", _folder.Write("lost.scenario", """

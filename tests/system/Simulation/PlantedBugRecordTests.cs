@@ -15,7 +15,7 @@ public sealed partial class PlantedBugRecordTests
     ];
 
     /// <summary>The subclasses of <see cref="Checker"/> that report nothing under their own name.</summary>
-    private static readonly string[] Helpers = ["DiagramData", "FaultAtlas", "Liveness", "TokenOrder"];
+    private static readonly string[] Helpers = ["DiagramData", "FaultAtlas", "Liveness", "TokenOrder", "UsefulWorkMeter"];
 
     private static readonly string ScenarioFolder = Path.Combine(DotnetCommand.Root, "tests", "system", "Simulation", "scenarios");
 

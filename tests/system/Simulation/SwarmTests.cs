@@ -1,6 +1,7 @@
 using System.Globalization;
 using Quorate.Kernel;
 using Quorate.Simulation;
+using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
@@ -18,6 +19,7 @@ public class SwarmTests
     {
         var found = new List<string>();
         var missing = Enum.GetValues<InputKind>().ToList();
+        var work = new UsefulWorkSummary();
         foreach (var (worldKind, seed) in Runs(members))
         {
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
@@ -25,12 +27,16 @@ public class SwarmTests
             var world = new World(worldKind.Expand(seed, members));
             var outcome = world.Run();
             missing.RemoveAll(kind => world.Inputs[(int)kind] > 0);
+            if (worldKind == WorldKinds.Ordinary)
+                work.Add(outcome.UsefulWork);
             if (outcome.Violation is { } violation)
                 found.Add($"{command}: {violation}");
             if (Swarm.RunsTwice(seed) && Outcome.Of(worldKind.Expand(seed, members)).Digest != outcome.Digest)
                 found.Add($"{command}: a second run has another digest.");
         }
         Assert.True(found.Count == 0, string.Join('\n', found));
+        // So few runs can be far from the figures of a campaign.
+        Assert.True(work.MedianWrites >= 60 && work.Stalled < work.Runs / 3, $"The ordinary runs achieve too little: {work}");
         if (members > 1)
             Assert.Equal(InputsLeftOut(), missing);
     }

@@ -1,0 +1,62 @@
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>The limit on the faults of a seed. Without one, the kinds of faults add up to a storm in which little else happens.</summary>
+/// <param name="Patterns">The most patterns of all common kinds together. Rare patterns and failpoints do not count.</param>
+/// <param name="LullAt">The time that divides the faults into those before and those after a lull, or null for no lull.</param>
+internal sealed record FaultBudget(int Patterns, TimeSpan? LullAt = null)
+{
+    /// <summary>Draws the budget of an ordinary seed. One in five has none, and gets a dense storm.</summary>
+    public static FaultBudget? Draw(Scenario plain)
+    {
+        var chance = plain.Choice("swarm fault limit");
+        if (chance.Below(5) == 0)
+            return null;
+        var patterns = Pick(ref chance, 1, 2, 3) * (int)plain.Storm.TotalSeconds;
+        return new(patterns, plain.WarmUp + plain.Storm / 100 * (25 + chance.Below(50)));
+    }
+
+    /// <summary>Lets the faults before <see cref="LullAt"/> run their course, and postpones the others until after a lull.</summary>
+    /// <remarks>A fault that waits for a failpoint or a flush can still begin in the lull.</remarks>
+    public Scenario WithLull(Scenario scenario)
+    {
+        if (LullAt is not { } divide)
+            return scenario;
+        var disruptions = scenario.Faults.Where(fault => fault.At < divide && fault.Kind is not (FaultKind.Downgrade or FaultKind.Enable));
+        var lastEnd = disruptions.Select(EndOf).Append(divide).Max();
+        var lullBegins = Earlier(lastEnd, scenario.WarmUp + scenario.Storm);
+        var delay = lullBegins + LullOf(scenario) - divide;
+        return scenario with
+        {
+            Storm = scenario.Storm + delay,
+            Faults = [.. scenario.Faults.SelectMany(AroundLull).OrderBy(static fault => fault.At)],
+        };
+
+        Fault[] AroundLull(Fault fault)
+        {
+            if (fault.At >= divide)
+                return [fault with { At = fault.At + delay }];
+            if (EndOf(fault) <= divide)
+                return [fault];
+            if (fault.Kind == FaultKind.Downgrade)   // a member with the previous release is healthy
+                return [fault with { Duration = fault.Duration + delay }];
+            var before = fault with { Duration = Earlier(EndOf(fault), lullBegins) - fault.At };
+            if (fault is not { Kind: FaultKind.Enable, Trigger: null })
+                return [before];
+            return [before, fault with { At = divide + delay, Duration = EndOf(fault) - divide }];
+        }
+    }
+
+    /// <summary>
+    /// Draws the length of the lull. In a long one a starved client is reported even if the election timeout was raised to its maximum.
+    /// A short one costs less, and suffices for an election and some work.
+    /// </summary>
+    private static TimeSpan LullOf(Scenario scenario) => scenario.Choice("swarm lull").Below(3) == 0
+        ? 2 * scenario.Settings.ElectionTimeoutMax + TimeSpan.FromSeconds(4)
+        : 4 * scenario.Settings.ElectionTimeout + TimeSpan.FromSeconds(2);
+
+    private static TimeSpan EndOf(Fault fault) => fault.At + fault.Duration;
+
+    private static TimeSpan Earlier(TimeSpan a, TimeSpan b) => a < b ? a : b;
+}

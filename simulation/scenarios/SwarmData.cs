@@ -1,0 +1,59 @@
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>The part of the swarm that gives the cluster data to keep. Random requests conflict so often that most writes fail.</summary>
+internal static class SwarmData
+{
+    /// <summary>The number of requests that the steady writer sends in a storm without faults.</summary>
+    private const int SteadyRequests = 160;
+
+    /// <summary>The size of a large tree. When most of it is deleted, more is free than a member keeps without compaction.</summary>
+    private const int LargeTreeBytes = 6 << 20, LargeTreeZnodes = 6000;
+
+    /// <summary>Adds a steady writer to most scenarios, and a large tree to a few. The others keep their idle times.</summary>
+    public static Scenario Vary(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm data");
+        var admitsAnyClient = scenario.Settings is { RequiredSchemes.Count: 0, ClosedRoot: false }
+            && Math.Min(scenario.Limits.Sessions, scenario.Limits.Connections) > 100;
+        if (!admitsAnyClient || chance.Below(8) == 0)
+            return scenario;
+        var writer = FillerOf(scenario, scenario.Storm / SteadyRequests) with
+        {
+            NameCount = Pick(ref chance, 4, 16, 64),
+            WriteBytes = Pick(ref chance, 8, 60, 500),
+        };
+        scenario = scenario with { Clients = [.. scenario.Clients, writer] };
+        return chance.Below(24) == 0 ? WithLargeTree(scenario) : scenario;
+    }
+
+    /// <summary>Adds a client that stores megabytes or thousands of znodes, and deletes most of them again.</summary>
+    private static Scenario WithLargeTree(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm large tree");
+        var nearPowerOfTwo = (1 << Pick(ref chance, 4, 10, 11, 12, 13, 14)) + chance.Below(3) - 1;
+        var bytes = chance.Below(4) > 0 ? nearPowerOfTwo : 1 + chance.Below(30_000);
+        var filler = FillerOf(scenario, TimeSpan.FromMilliseconds(Pick(ref chance, 3, 8))) with
+        {
+            NameCount = Math.Min(LargeTreeZnodes, LargeTreeBytes / bytes),
+            WriteBytes = bytes,
+        };
+        // Tiny buffers, constant snapshots or slow hardware would keep the tree from growing within the storm.
+        var limits = Scenario.SmallLimits with { ZxidCounter = scenario.Limits.ZxidCounter, HoldsOneState = scenario.Limits.HoldsOneState };
+        return scenario with
+        {
+            Clients = [.. scenario.Clients, filler with { Operations = Filler.RequestsPerCycle(filler, limits.FrameBytes) }],
+            Settings = scenario.Settings with { SnapshotEveryEntries = Pick(ref chance, 400, 100_000), SegmentBytes = 262_144 },
+            Limits = limits,
+            NextSettings = null,
+            NextLimits = null,
+            Network = new() { Datagrams = scenario.Network.Datagrams },
+            Links = [],
+            Slowdown = 1,
+        };
+    }
+
+    private static ClientPlan FillerOf(Scenario scenario, TimeSpan thinkTime) =>
+        Endless(scenario.Clients.Count + 1, Filler.Name, thinkTime, TimeSpan.FromSeconds(8));
+}
