@@ -57,6 +57,8 @@ internal abstract class ClientActor : IActor
 
     public void Finish() => IsFinishing = true;
 
+    public void ResumeWork() => IsFinishing = false;
+
     /// <summary>Runs after each event. It opens the next session when the previous one has ended.</summary>
     protected abstract void Continue();
 

@@ -42,6 +42,9 @@ internal interface IActor
 
     /// <summary>Tells the program that the storm has ended. It starts no new work and finishes what is outstanding.</summary>
     void Finish();
+
+    /// <summary>Tells a program that has finished to start new work again, until the next <see cref="Finish"/>.</summary>
+    void ResumeWork() { }
 }
 
 /// <summary>The functions that a program can call in the world. They never call back into the program.</summary>

@@ -119,14 +119,13 @@ internal sealed class Orchestrator
     /// <summary>Does what hosts and their supervisors do each second.</summary>
     public void Tick()
     {
-        if (_world.Phase == Phase.Calm)
-        {
+        if (_world.Phase >= Phase.Calm)
             TakeBackReportedAddresses();
             CorrectLinesWithoutLeader();
         }
         foreach (var member in _world.Members)
         {
-            if (_world.Phase != Phase.Calm)
+            if (_world.Phase < Phase.Calm)
             {
                 Inform(member);
                 continue;

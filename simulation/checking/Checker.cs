@@ -1,7 +1,11 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>A violation: the checker that reported it, its description and the true time.</summary>
-internal sealed record Violation(string Checker, string Text, TrueTime At);
+internal sealed record Violation(string Checker, string Text, TrueTime At)
+{
+    /// <summary>The wait that a liveness failure goes back to, or null.</summary>
+    public Wait? Wait { get; init; }
+}
 
 /// <summary>
 /// Base class of all checkers. A checker is notified of the actions of members, and calls <see cref="Report"/> when its property is
@@ -60,18 +64,21 @@ internal abstract class Checker
     /// <summary>Called once per second of true time, for checks of the current state.</summary>
     public virtual void Inspect(TrueTime now) { }
 
+    /// <summary>Called at the end of a calm that the healed phase may follow, for checks that this phase could make pass.</summary>
+    public virtual void CalmEnding(TrueTime now) { }
+
     /// <summary>Called at the end of the run, for final checks.</summary>
     public virtual void RunEnding(TrueTime now) { }
 
-    /// <summary>Receives the checker when it reports a violation.</summary>
-    internal Action<Checker>? Reported { get; set; }
+    /// <summary>Receives the checker when it reports a violation, and the wait that the violation goes back to.</summary>
+    internal Action<Checker, Wait?>? Reported { get; set; }
 
     /// <summary>Reports a violation. Only the first one counts.</summary>
-    protected void Report(string text)
+    protected void Report(string text, Wait? wait = null)
     {
         if (Finding is not null)
             return;
         Finding = text;
-        Reported?.Invoke(this);
+        Reported?.Invoke(this, wait);
     }
 }

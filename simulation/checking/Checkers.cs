@@ -15,11 +15,11 @@ internal sealed class Checkers(EventQueue events)
     {
         _checkers = [.. checkers];
         foreach (var checker in _checkers)
-            checker.Reported = found => Report(found.Name, found.Finding!);
+            checker.Reported = (found, wait) => Report(found.Name, found.Finding!, wait);
     }
 
     /// <summary>Reports a violation at the current time.</summary>
-    public void Report(string checker, string text) => Report(checker, text, events.Now);
+    public void Report(string checker, string text, Wait? wait = null) => Violation ??= new(checker, text, events.Now) { Wait = wait };
 
     /// <summary>Reports a violation at an earlier time.</summary>
     public void Report(string checker, string text, TrueTime at) => Violation ??= new(checker, text, TrueTime.Earlier(at, events.Now));
@@ -84,6 +84,8 @@ internal sealed class Checkers(EventQueue events)
     public void Entered(Phase phase) => Array.ForEach(_checkers, checker => checker.Entered(phase, events.Now));
 
     public void Inspect() => Array.ForEach(_checkers, checker => checker.Inspect(events.Now));
+
+    public void EndCalm() => Array.ForEach(_checkers, checker => checker.CalmEnding(events.Now));
 
     public void EndRun() => Array.ForEach(_checkers, checker => checker.RunEnding(events.Now));
 }

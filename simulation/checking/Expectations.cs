@@ -1,12 +1,14 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Counts the events that a scenario expects, and reports at the end those that did not occur often enough.</summary>
+/// <summary>Counts the events that a scenario expects, up to the end of the calm. Reports those that did not occur often enough.</summary>
 internal sealed class Expectations(World world) : Checker
 {
     private readonly long[] _counts = new long[Enum.GetValues<RunEvent>().Length];
     private Term _term;
     private ServerId _leader;
     private LogIndex _last;
+    private bool _isCounted;
+    private string? _missed;
 
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites) => _last = start;
@@ -57,10 +59,36 @@ internal sealed class Expectations(World world) : Checker
     }
 
     /// <inheritdoc/>
+    public override void CalmEnding(TrueTime now)
+    {
+        if (_isCounted || world.Scenario.Expectations.Count == 0)
+            return;
+        CountTotals();
+        _isCounted = true;
+        _missed = world.Scenario.Expectations.Select(Miss).FirstOrDefault(static text => text is not null);
+    }
+
+    /// <summary>Reports a miss only now, because a violated property says more.</summary>
     public override void RunEnding(TrueTime now)
     {
-        if (world.Checkers.Violation is not null || world.Scenario.Expectations.Count == 0)
+        if (world.Checkers.Violation is not null)
             return;
+        CalmEnding(now);
+        if (_missed is not null)
+            Report(_missed);
+    }
+
+    private string? Miss(Expectation expectation)
+    {
+        var count = CountOf(expectation.What);
+        if (expectation.Holds(count))
+            return null;
+        return $"Expected {expectation}, but counted {count}: "
+            + (count < expectation.Least ? "the scenario did not cause what it is for." : "more than the scenario allows.");
+    }
+
+    private void CountTotals()
+    {
         CountHistory(world.HistoryCheckers.History);
         Count(RunEvent.Turns, world.LockHistory.Acquisitions);
         Count(RunEvent.Fenced, world.LockHistory.Fenced);
@@ -80,10 +108,6 @@ internal sealed class Expectations(World world) : Checker
             Count(RunEvent.Failures, member.Failures);
             Count(RunEvent.SnapshotsWritten, member.Disk.Snapshots);
         }
-        foreach (var expectation in world.Scenario.Expectations)
-            if (CountOf(expectation.What) is var count && !expectation.Holds(count))
-                Report($"Expected {expectation}, but counted {count}: "
-                    + (count < expectation.Least ? "the scenario did not cause what it is for." : "more than the scenario allows."));
     }
 
     /// <summary>Returns how often the event with the given name occurred. Valid after the run.</summary>
@@ -115,5 +139,9 @@ internal sealed class Expectations(World world) : Checker
         Count(RunEvent.CaughtUp, history.Watches.Count(static seen => seen.Zxid == ObservedEvent.CaughtUp));
     }
 
-    private void Count(RunEvent what, long times = 1) => _counts[(int)what] += times;
+    private void Count(RunEvent what, long times = 1)
+    {
+        if (world.Phase != Phase.Healed)
+            _counts[(int)what] += times;
+    }
 }

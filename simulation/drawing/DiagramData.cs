@@ -24,7 +24,7 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
     private readonly BoundedLog<RoleChange> _roleChanges = new(LastingMax, isNewest: true);
     private readonly BoundedLog<MemberNote> _notes = new(LastingMax, isNewest: true);
     private readonly List<(TrueTime At, Phase Phase)> _phases = [];
-    private readonly List<FaultSpan> _faults = [];
+    private readonly List<FaultSpan> _faults = [], _faultsOfOthers = [];
     private readonly List<LockSpan> _locks = [];
     private readonly SortedDictionary<int, FaultSpan> _activeFaults = [];
     private readonly List<RecordedDiskRequest> _activeDiskRequests = [];
@@ -117,6 +117,13 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
             span.Ended = Now;
     }
 
+    /// <summary>Records a lasting fault that is not in the scenario.</summary>
+    public void FaultBegan(int number, FaultSpan span)
+    {
+        _faults.Add(span);
+        _activeFaults[number] = span;
+    }
+
     public void FaultEnded(int number)
     {
         if (_activeFaults.Remove(number, out var span))
@@ -168,11 +175,13 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
     public override void Entered(Phase phase, TrueTime now)
     {
         _phases.Add((now, phase));
-        if (phase == Phase.Calm && World.Scenario.Others != OthersState.Well)
+        if (World.AreOthersImpaired)
             MarkOthers();
+        else if (phase == Phase.Healed)
+            _faultsOfOthers.ForEach(span => span.Ended = now);
     }
 
-    /// <summary>Records the state of the members outside the core in the calm phase as faults without an end.</summary>
+    /// <summary>Records the state of the members outside the core in the calm phase as faults.</summary>
     private void MarkOthers()
     {
         foreach (var member in World.Members)
@@ -187,10 +196,11 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
                 ? others.Select(other => (other, member.Node))
                 : [];
             var words = World.Scenario.Others == OthersState.CutOff ? "cut off" : ScenarioValueText.Name(World.Scenario.Others);
-            _faults.Add(new(
+            _faultsOfOthers.Add(new(
                 Now, World.Scenario.Others == OthersState.Down ? "crash" : "cut", $"member {member.Id} stays {words}", [member.Node],
                 [.. outward, .. inward]));
         }
+        _faults.AddRange(_faultsOfOthers);
     }
 
     private void AddRoleChange(ServerId member, Role? role, bool isUp, Term term, ServerId leader) =>

@@ -72,6 +72,7 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
         json.WriteString("checker", violation.Checker);
         json.WriteString("text", violation.Text);
         json.WriteNumber("at", Micros(violation.At));
+        json.WriteNumber("since", Micros(violation.Wait?.Since ?? violation.At));
         json.WriteEndObject();
     }
 

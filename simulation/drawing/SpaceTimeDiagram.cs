@@ -5,13 +5,16 @@ namespace Quorate.Simulation.Drawing;
 /// The page contains its own explanations.
 /// </summary>
 /// <remarks>
-/// The scenario runs again with a <see cref="DiagramData"/>. After a violation, the diagram shows the messages before it. Otherwise it
-/// begins at the first fault or at a given time.
+/// The scenario runs again with a <see cref="DiagramData"/>. After a violation, the diagram shows the messages before it, or those
+/// around the beginning of the wait that it goes back to. Otherwise it begins at the first fault or at a given time.
 /// </remarks>
 internal static class SpaceTimeDiagram
 {
     /// <summary>How long before the first fault the diagram begins.</summary>
     private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long before the beginning of a wait it begins.</summary>
+    private static readonly TimeSpan WaitLeadIn = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs a scenario and draws it.</summary>
     /// <param name="scenario">The scenario.</param>
@@ -26,7 +29,7 @@ internal static class SpaceTimeDiagram
     internal static (string Page, Outcome Outcome) Draw(
         Scenario scenario, Violation? violation, string command, Func<DiagramData, Outcome> run, TimeSpan? from = null)
     {
-        var diagramData = new DiagramData(Begin(scenario, violation, from), isNewest: violation is not null && from is null);
+        var diagramData = new DiagramData(Begin(scenario, violation, from), isNewest: violation is { Wait: null } && from is null);
         var outcome = run(diagramData);
         return (Page(new RunJson(diagramData, outcome, command)), outcome);
     }
@@ -41,6 +44,8 @@ internal static class SpaceTimeDiagram
     {
         if (from is { } wanted)
             return TrueTime.Start + wanted;
+        if (violation?.Wait is { } wait)
+            return TrueTime.Later(TrueTime.Start, wait.Since + -WaitLeadIn);
         if (violation is not null || scenario.Faults.Count == 0)
             return TrueTime.Start;
         var first = scenario.Faults.Min(static fault => fault.At);

@@ -57,9 +57,9 @@ function makeLegend() {
   });
 }
 
-// The initial view: readable, at the violation or at the first fault.
+// The initial view: readable, at the violation or the last progress before it, or at the first fault.
 function firstView() {
-  const focus = verdict ? verdict.at : blows.length > 0 ? blows[0].from : Math.max(0, run.from);
+  const focus = verdict ? verdict.since : blows.length > 0 ? blows[0].from : Math.max(0, run.from);
   const near = flights.filter(f => f.layer !== 2).map(f => f.sent).filter(t => verdict ? t <= focus : t >= focus);
   const enough = verdict ? near.slice(-60)[0] : near[60];
   const times = flights.filter(f => f.arrives >= 0).map(f => f.arrives - f.sent).sort((a, b) => a - b);
@@ -282,7 +282,7 @@ function begin() {
   describeSeed(count, members, observers, clients);
   $('command').textContent = run.command;
   $('scenario').textContent = run.scenario;
-  $('home').textContent = verdict ? 'to the violation' : 'to the start';
+  $('home').textContent = !verdict ? 'to the start' : verdict.since < verdict.at ? 'to the last progress' : 'to the violation';
   $('story').innerHTML = story.map((s, i) => `<li class="${s.kind}" data-i="${i}"><time>${clock(s.at, 3)}</time><span>${escaped(s.text)}</span></li>`).join('');
   $('story').addEventListener('click', event => {
     const item = event.target.closest('li');

@@ -133,7 +133,10 @@ if (verdict) {
 }
 
 // The list of the main events, in order.
-const PHASES = ['Warm-up: nothing goes wrong yet.', 'The storm: faults begin.', 'The calm: the core has no more faults.'];
+const PHASES = [
+  'Warm-up: nothing goes wrong yet.', 'The storm: faults begin.', 'The calm: the core has no more faults.',
+  'Healed: all members return, and the clients work again.',
+];
 const story = run.story ? run.story.map(([at, kind, text]) => ({ at, kind: word(kind), text: word(text) })) : storyOfSeed();
 function storyOfSeed() {
   const story = [];

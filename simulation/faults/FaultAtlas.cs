@@ -102,7 +102,7 @@ internal sealed class FaultAtlas(World world) : Checker
     {
         if (IsCoreUndamaged)
             return;
-        var holders = (world.Phase != Phase.Calm || world.Scenario.Others == OthersState.Well ? world.Members : Core).ToList();
+        var holders = (world.AreOthersImpaired ? Core : world.Members).ToList();
         var damaged = holders.FindAll(static member => member.Disk.Damage.HasHappened);
         Loss = holders.Exists(member => HasEntry(member)(_committed))
             || holders.Except(damaged).Any(member => _knownCommitted[member.Id.Value] >= _committed.Index)
@@ -117,7 +117,7 @@ internal sealed class FaultAtlas(World world) : Checker
     /// </summary>
     private Excuse? FindUndecided(List<MemberComputer> holders, List<MemberComputer> damaged)
     {
-        if (world.Phase != Phase.Calm || world.Leader is not null || world.DiskFirst is not { } writes)
+        if (world.Phase < Phase.Calm || world.Leader is not null || world.DiskFirst is not { } writes)
             return null;
         var waiting = damaged.FindAll(member => !holders.Exists(other => CanSupply(other, writes.NewestOf(member.Id))));
         return waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(voter => !MayNotKnowLoss(voter))) ? null

@@ -22,13 +22,13 @@ internal sealed class Fleets(World world) : Checker
     /// <inheritdoc/>
     public override void Inspect(TrueTime now)
     {
-        if (world.QuorumHealth.Since == TrueTime.Never || (world.Phase == Phase.Calm && world.Scenario.Others != OthersState.Well)
+        if (world.QuorumHealth.Since == TrueTime.Never || world.AreOthersImpaired
             || world.Members.Any(member => !member.IsHealthy || member.IsFarBehind || member.KnownLeader != world.Leader?.Id))
             _disturbed = now;
         foreach (var computer in world.Actors)
             if (computer is ActorComputer { Actor: FleetClient client })
                 _confirmed[client.Session] = now + (client.Confirmed - computer.Clock.Read(now).Instant);
-        if (world.Phase == Phase.Calm && world.Scenario.Clients.All(FleetClient.Runs))
+        if (world.Phase >= Phase.Calm && world.Scenario.Clients.All(FleetClient.Runs))
             InspectLoad();
         _before = (world.Load.Messages, world.HistoryCheckers.History.Operations.Count);
     }
@@ -42,14 +42,17 @@ internal sealed class Fleets(World world) : Checker
     }
 
     /// <inheritdoc/>
+    public override void CalmEnding(TrueTime now) => RunEnding(now);
+
+    /// <inheritdoc/>
     public override void RunEnding(TrueTime now)
     {
         var (queue, woken) = (FleetClient.HomeOf(FleetClient.Waiter) + "/", new HashSet<string>());
         foreach (var seen in world.HistoryCheckers.History.Watches)
             if (seen.Path.StartsWith(queue, StringComparison.Ordinal) && !woken.Add(seen.Path))
                 Report($"A release has woken a second waiter: {seen}.");
-        if (world.Phase == Phase.Calm && world.FaultAtlas.Loss is null && Unrest() is { } text)
-            Report($"At the end of the calm {text}.");
+        if (world.Phase >= Phase.Calm && world.FaultAtlas.Loss is null && Unrest() is { } text)
+            Report($"At the end {text}.");
     }
 
     /// <summary>Returns what keeps the fleets from rest: a belief that differs from the committed history, or load. Else null.</summary>

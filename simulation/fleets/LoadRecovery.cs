@@ -67,7 +67,7 @@ internal sealed class LoadRecovery(World world) : Checker
                 (_carriedAt, _work) = (now, Busy);
             return;
         }
-        if (Overdue(now).FirstOrDefault(it => it.Request.Op == OpCode.Ping && _load[it.Client].Promise == Promise.Stays) is { } ping)
+        if (Overdue(now).FirstOrDefault(it => it.Request.Op == OpCode.Ping && MustStay(_load[it.Client])) is { } ping)
             Report($"A pong needs no log, but {ping} has waited since {ping.Called}.");
         if (uncarried is not null && now > world.LastFault + Bound)
             Report($"The load was carried before, and no fault has been active for {ScenarioValueText.Span(Bound)}, but {uncarried}.");
@@ -90,9 +90,12 @@ internal sealed class LoadRecovery(World world) : Checker
     private void Disconnected(ClientPlan plan, ObservedSession change)
     {
         _hasLostConnections = true;
-        if (plan.Promise == Promise.Stays && change.At > _carriedAt)
+        if (MustStay(plan) && change.At > _carriedAt)
             Report($"The disturbance should have cost no connection, but at {change.At}: {change}.");
     }
+
+    /// <summary>The promise concerns the faults of the scenario, and not the partition of the healed phase.</summary>
+    private bool MustStay(ClientPlan plan) => plan.Promise == Promise.Stays && world.Phase != Phase.Healed;
 
     /// <summary>Returns what shows that the load is not carried, or null.</summary>
     private string? FindUncarried(TrueTime now)

@@ -138,6 +138,9 @@ internal sealed record Scenario
     /// <summary>The state of the other members in the calm phase.</summary>
     public OthersState Others { get; init; }
 
+    /// <summary>The servers that are down in the calm of a run with reconfigs, for as long as no majority needs them.</summary>
+    public IReadOnlyList<ServerId> Absent { get; init; } = [];
+
     /// <summary>The number of servers: voters, observers and spares.</summary>
     public int Servers => Members + Observers + Spares;
 
@@ -199,6 +202,8 @@ internal sealed record Scenario
         if (Core.Any(id => id.Value > Servers || id.Value == 0) || Core.Count(id => id.Value <= Members) <= Members / 2
             || core != Core.Count)
             return $"the core {string.Join(',', Core)} is not a majority of {Members} members";
+        if (Absent.Count > 0 && (Absent.Except(Ids).Any() || Others != OthersState.Well || !ChangesMembers || Settings.Autopilot))
+            return "absent= needs servers that exist, others=well, and a client with workload=operator";
         foreach (var fault in Faults)
         {
             foreach (var target in fault.Targets.Concat(fault.Receivers))
@@ -329,9 +334,9 @@ internal enum OthersState
 {
     /// <summary>They are healthy, too.</summary>
     Well,
-    /// <summary>They are down for good.</summary>
+    /// <summary>They are down.</summary>
     Down,
-    /// <summary>They run, but are cut off from all others for good.</summary>
+    /// <summary>They run, but are cut off from all others.</summary>
     CutOff,
     /// <summary>They run and can send, but receive nothing.</summary>
     OnlySends,

@@ -61,7 +61,9 @@ internal static class ScenarioText
             Line($"storm {ScenarioValueText.Span(scenario.Storm)}");
             var core = string.Join(',', scenario.Core);
             var length = scenario.HasLongCalm ? " long=yes" : "";
-            Line($"calm {ScenarioValueText.Span(scenario.Calm)} core={core} others={ScenarioValueText.Name(scenario.Others)}{length}");
+            var others = ScenarioValueText.Name(scenario.Others);
+            var absent = scenario.Absent.Count > 0 ? $" absent={string.Join(',', scenario.Absent)}" : "";
+            Line($"calm {ScenarioValueText.Span(scenario.Calm)} core={core} others={others}{absent}{length}");
         }
         foreach (var fault in scenario.Faults)
             Line($"{FaultText.Print(fault)}");
@@ -176,8 +178,9 @@ internal static class ScenarioText
             {
                 ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(ScenarioValueText.ParseId)] },
                 ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "value for others=") },
+                ["absent", var ids] => scenario with { Absent = [.. ids.Split(',').Select(ScenarioValueText.ParseId)] },
                 ["long", var isLong] => scenario with { HasLongCalm = ScenarioValueText.ParseYes(isLong) },
-                _ => throw new FormatException($"'{word}' is not core=, others= or long="),
+                _ => throw new FormatException($"'{word}' is not core=, others=, absent= or long="),
             };
         return scenario;
     }

@@ -79,7 +79,7 @@ internal static class Swarm
         var hasQueues = scenario.Choice("swarm queues").Below(3) == 0;
         scenario = hasQueues ? WithQueues(scenario) : WithUnusualClients(scenario);
         if (voters > 1 && scenario.Choice("swarm operator").Below(4) == 0)
-            scenario = WithOperator(scenario);
+            scenario = WithAbsentServers(WithOperator(scenario));
         else if (voters > 1 && scenario.Choice("swarm succession").Below(24) == 0)
             return scenario with { Faults = new SwarmFaults(scenario, budget: budget).DrawStaleLeaders() };
         else if (hasQueues && scenario.Choice("swarm tenures").Below(2) == 0)
@@ -88,8 +88,8 @@ internal static class Swarm
     }
 
     /// <summary>
-    /// Adds membership changes during the storm. Any server may be needed for a majority at the end. So all are healthy then, and no disk
-    /// is damaged, except for those that the operator empties.
+    /// Adds membership changes during the storm. Any server may be needed for a majority at the end. So all belong to the core, and no
+    /// disk is damaged, except for those that the operator empties.
     /// </summary>
     public static Scenario WithOperator(Scenario scenario) => scenario with
     {
@@ -100,6 +100,13 @@ internal static class Swarm
         Core = [],
         Others = OthersState.Well,
     };
+
+    /// <summary>Keeps about half of the servers down in the calm, in two of three seeds.</summary>
+    private static Scenario WithAbsentServers(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm absent servers");
+        return chance.Below(3) == 0 ? scenario : scenario with { Absent = [.. scenario.Ids.Where(_ => chance.Below(2) == 0)] };
+    }
 
     /// <summary>
     /// Adds clients that contend for locks and leadership. Clocks drift either within the limits that the clients assume, or beyond them.

@@ -28,7 +28,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
 
     public SeededRandom Random { get; }
 
-    public IReadOnlyList<ServerId> Members => World.MemberIds;
+    public IReadOnlyList<ServerId> Members { get => field ?? World.MemberIds; init; }
 
     public override MemberComputer? Server => _link?.Member;
 
@@ -48,6 +48,12 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     public override void Finish()
     {
         Post(new((int)Kind.Finish, 0, default, default));
+        Wake();
+    }
+
+    public override void ResumeWork()
+    {
+        Post(new((int)Kind.ResumeWork, 0, default, default));
         Wake();
     }
 
@@ -121,6 +127,11 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         if ((Kind)message.Kind == Kind.Finish)
         {
             Actor!.Finish();
+            return;
+        }
+        if ((Kind)message.Kind == Kind.ResumeWork)
+        {
+            Actor!.ResumeWork();
             return;
         }
         // Ignore messages of connections that the client has closed.

@@ -4,7 +4,7 @@ namespace Quorate.Simulation;
 internal abstract class ClientComputer(World world, string name, int node, DriftingClock clock) : Computer(world, name, node, clock)
 {
     /// <summary>The kinds of messages in the inbox.</summary>
-    protected enum Kind { Connected, Received, Closed, Finish }
+    protected enum Kind { Connected, Received, Closed, Finish, ResumeWork }
 
     public abstract bool IsFinished { get; }
 
@@ -34,6 +34,9 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
 
     /// <summary>Tells the client that the storm has ended.</summary>
     public abstract void Finish();
+
+    /// <summary>Tells a client that has finished to work again, until the next <see cref="Finish"/>.</summary>
+    public virtual void ResumeWork() { }
 
     /// <summary>Creates the program, without any state of the previous run.</summary>
     protected abstract void Load();

@@ -36,6 +36,7 @@ internal sealed partial class MemberComputer : ITrace
     void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest)
     {
         (AppliedIndex, _snapshotUntil) = (index, default);
+        ProgressedAt = World.Now;
         World.Checkers.Installed(Id, index, zxid, digest);
     }
 
@@ -50,6 +51,7 @@ internal sealed partial class MemberComputer : ITrace
     void ITrace.Applied(in AppliedEntry entry)
     {
         (AppliedIndex, _idleCalls) = (entry.Index, 0);
+        ProgressedAt = World.Now;
         IsWiped &= World.Cutovers.Count == 0;
         if (entry.Command.Kind == CommandKind.Imported)
             World.Checkers.Imported(Id, entry.Index, entry.Zxid, entry.Digest);

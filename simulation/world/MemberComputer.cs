@@ -16,6 +16,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     private int _downgrades;          // active faults that install the previous release
     private int _failedStarts;     // consecutive failed starts
     private bool _hasServed;     // a server has served clients on the present disk
+    private bool _hasUndetectableLoss;   // it is outside the fault model, so no server may start on this disk
     private bool _hasRecovered;  // its server has read its disk and takes part
 
     public MemberComputer(World world, ServerId id, int node, DriftingClock clock) : base(world, $"member {id}", node, clock)
@@ -82,6 +83,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
 
     /// <summary>The last entry that the server is known to have applied.</summary>
     public LogIndex AppliedIndex { get; private set; }
+
+    /// <summary>When the server last started, ended, applied an entry or installed a snapshot.</summary>
+    public TrueTime ProgressedAt { get; private set; }
 
     /// <summary>Whether the member believes that it leads.</summary>
     public bool Leads => IsUp && Role == Role.Leader;
@@ -168,6 +172,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         _membersFirst = default;
         World.Checkers.Started(Id);
         ClientsWaitSince = TrueTime.Never;
+        ProgressedAt = World.Now;
         Begin();
         World.Network.Began(this);
         World.QuorumHealth.Update();
@@ -201,20 +206,18 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         Start();
     }
 
-    /// <summary>Takes the member down for good.</summary>
+    /// <summary>Takes the member down until <see cref="BecomeHealthy"/>.</summary>
     public void GiveUp()
     {
         IsGivenUp = true;
-        if (!IsUp)
-            return;
-        Stop(powered: false);
-        Disk.Crash(CrashMode.Tear);
+        if (IsUp)
+            LosePower(CrashMode.Tear);
     }
 
-    /// <summary>Ends all faults of the member, and starts it again even if it had been given up.</summary>
+    /// <summary>Starts the member again, even if it had been given up, unless its disk has a loss that no server could detect.</summary>
     public void BecomeHealthy()
     {
-        IsGivenUp = Disk.Damage.IsUndetectable;
+        IsGivenUp = _hasUndetectableLoss || Disk.Damage.IsUndetectable;
         _failedStarts = 0;
         Start();
     }
@@ -229,7 +232,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         IsWiped = true;
         _hasServed = false;
         Follower = null;
-        IsGivenUp = false;
+        IsGivenUp = _hasUndetectableLoss = false;
     }
 
     /// <summary>Cuts the power, and starts the computer again on the copy of its disk.</summary>
@@ -329,20 +332,22 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
 
         // Such a loss looks like a torn tail, and is outside the fault model (kernel/docs/design/storage.md#fault-model).
         if (flushed is { } last && DurableLog.AsCached(Disk).IsLostWithoutFlushMark(last))
-            IsGivenUp = true;
+            IsGivenUp = _hasUndetectableLoss = true;
     }
 
     private void LosePower(CrashMode mode)
     {
         Stop(powered: false);
-        IsGivenUp |= Disk.Damage.IsUndetectable;
+        _hasUndetectableLoss |= Disk.Damage.IsUndetectable;
         Disk.Crash(mode);
-        IsGivenUp |= Disk.Damage.IsUndetectable;
+        _hasUndetectableLoss |= Disk.Damage.IsUndetectable;
+        IsGivenUp |= _hasUndetectableLoss;
     }
 
     private void Stop(bool powered)
     {
         End(powered);
+        ProgressedAt = World.Now;
         (_driver, _scheduler, Gate) = (null, null, null);
         World.Checkers.Ended(Id);
         World.Network.Ended(this);

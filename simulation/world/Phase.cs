@@ -7,6 +7,8 @@ internal enum Phase
     WarmUp,
     /// <summary>The faults of the scenario occur. Safety is checked.</summary>
     Storm,
-    /// <summary>A majority, the core, has no more faults. The state of the other members is permanent. Progress is checked.</summary>
+    /// <summary>A majority, the core, has no more faults. The other members may stay impaired. Progress is checked.</summary>
     Calm,
+    /// <summary>No server has a fault any more, and the clients work again. The availability of each member is checked.</summary>
+    Healed,
 }

@@ -61,6 +61,8 @@ internal enum Bug
 
     [Planted("S-23", 3, "A follower that lacks entries deleted from the leader's journal gets entries instead of a snapshot.")]
     NoSnapshotSent,
+    [Planted("Catching up", 3, "A leader trims the entries that follow a snapshot which it is still sending.")]
+    JournalNotPinned,
 
     [Planted("Catching up", 3, "A follower gets a snapshot instead of entries that only the leader's journal still has.")]
     JournalNotRead,
@@ -97,6 +99,8 @@ internal enum Bug
 
     [Planted("S-74", 3, "A leader without a majority does not step down.")]
     NeverStepsDown,
+    [Planted("Elections", 3, "A follower waits ten times too long before it gives up a silent leader.")]
+    FailoverTenTimesSlower,
 
     [Planted("S-25, Leaders without progress", 3, "A leader that commits nothing does not step down as long as followers respond.")]
     StallTolerated,
@@ -499,6 +503,8 @@ internal enum Bug
     UnconfirmedSessionsServed,
     [Planted("Unanswered touch reports", 3, "The wait for a response begins again each time the member loses its leader.")]
     LostLeaderEndsWait,
+    [Planted("Unanswered touch reports", 3, "A follower that has once rejected new clients does so until it restarts.")]
+    RejectsClientsForever,
     [Planted("Confirmed pongs", 3, "The leader ignores the touch that a follower reports for a session whose silence is in the log.")]
     ReportedTouchIgnored,
     [Planted("Confirmed pongs", 3, "A follower reports a touch again and again, for as long as its connection is open.")]
@@ -529,6 +535,8 @@ internal enum Bug
     ProbeIgnoresDisk,
     [Planted("Degraded links", 3, "A leader with packet loss or a congested link keeps the leadership.")]
     SickLeaderStays,
+    [Planted("Degraded links", 3, "A leader never gives up a handover that it began for its links, and takes no write again.")]
+    LinkTransferNeverEnds,
     [Planted("Degraded links", 3, "A priority pulls the leadership back to a member with bad links.")]
     PriorityIgnoresLinks,
     [Planted("Degraded links", 3, "The age of a probe's echo is not converted from the peer's clock.")]
@@ -625,6 +633,8 @@ internal enum Bug
     FollowerNeverServesAgain,
     [Planted("Reconfigurations", 3, "A leader that has paused proposals for a reconfig never takes any again.")]
     ReconfigStopsProposalsForEver,
+    [Planted("Reconfigurations", 3, "A leader stays in a joint membership while a voter that it removes is down.")]
+    RemovalWaitsForDeadMember,
     [Planted("Confirmation rounds", 1, "In a joint membership, a majority of the old voters alone confirms a round.")]
     OldMajorityConfirms,
     [Planted("Segments", 3, "Recovery ignores the second copy of a segment header.")]

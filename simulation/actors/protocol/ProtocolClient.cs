@@ -60,6 +60,13 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
 
     public virtual void Finish() => IsFinishing = true;
 
+    public void ResumeWork()
+    {
+        if (IsFinishing && IsUp)
+            _next = Now;
+        IsFinishing = false;
+    }
+
     public void Tick()
     {
         if (IsUp && _lastReceived + ServerTimeout <= Now)

@@ -124,6 +124,8 @@ internal sealed class ContenderClient : IActor
         Continue();
     }
 
+    public void ResumeWork() => _isFinishing = false;
+
     /// <summary>Handles due deadlines of the contender before any other event, with the fence as it was.</summary>
     private void TickContender()
     {

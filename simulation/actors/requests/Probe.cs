@@ -34,6 +34,13 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
 
     public void Finish() => _finishing = true;
 
+    public void ResumeWork()
+    {
+        _finishing = false;
+        if (_attached)
+            NextDeadline = _next = Now;
+    }
+
     public void Tick()
     {
         if (!_attached && _next <= Now)

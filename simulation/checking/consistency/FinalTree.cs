@@ -9,6 +9,9 @@ namespace Quorate.Simulation.Checking;
 internal sealed class FinalTree(World world) : Checker
 {
     /// <inheritdoc/>
+    public override void CalmEnding(TrueTime now) => RunEnding(now);
+
+    /// <inheritdoc/>
     public override void RunEnding(TrueTime now)
     {
         if (world.Checkers.Violation is not null || world.Leader?.Server?.Machine is not { } machine)

@@ -9,6 +9,9 @@ internal sealed class Liveness(World world) : MemberChecker
     /// <summary>The election timeouts for which a member may remember a delay, and the doublings that a delay may cause.</summary>
     private const int MemoryTimeouts = 66, Doublings = 3;
 
+    /// <summary>The timeouts that an election may take: up to three until a member starts it, and as many for a second attempt.</summary>
+    private const int ElectionTimeouts = 6;
+
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     /// <summary>When a member last was not leaderless, was not stopping, and heard its leader or a follower.</summary>
@@ -22,6 +25,7 @@ internal sealed class Liveness(World world) : MemberChecker
     private readonly TrueTime[] _raisedUntil = new TrueTime[Doublings];
     private (Term Term, TrueTime At) _firstElection;
     private TrueTime _roleChangedAt, _installedAt, _disturbedAt, _obstructedAt, _ledAt, _normalAt, _stalledSince = TrueTime.Never;
+    private TimeSpan _electionTimeout;   // the longest in the majority since it last had a leader
     private LogIndex _committed;
     private long _lostFrames, _load, _demand;
 
@@ -66,6 +70,10 @@ internal sealed class Liveness(World world) : MemberChecker
         return world.QuorumHealth.IsLed(member) && !world.Scenario.ChangesMembers
             ? TrueTime.Later(_disturbedAt, TrueTime.Later(_roleChangedAt, world.QuorumHealth.ChangedAt)) : TrueTime.Never;
     }
+
+    /// <summary>Returns whether a member has been settled for so long that its leader has answered its touch reports.</summary>
+    public bool MustKeepConnections(MemberComputer member) =>
+        SettledSince(member) + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.ElectionTimeout) + 20 * Hop < world.Now;
 
     /// <summary>
     /// Returns whether a server may touch the session of a connection: it has not throttled the connection for too long, and the client
@@ -143,6 +151,9 @@ internal sealed class Liveness(World world) : MemberChecker
             world.HistoryCheckers.Expiry.ClientsWait();
         if (kind is not (PeerKind.Append or PeerKind.Heartbeat or PeerKind.AppendResponse or PeerKind.HeartbeatResponse))
             return;
+        // A leader outside the majority that a member can still hear prevents the others from electing a new one.
+        if (kind is PeerKind.Append or PeerKind.Heartbeat && !world.QuorumHealth.IsInMajority(world.Members[world.NodeOf(from)]))
+            _obstructedAt = world.QuorumHealth.IsInMajority(member) ? world.Now : _obstructedAt;
         ref var heard = ref _heard[member.Node, world.NodeOf(from)];
         var silence = world.Now - TrueTime.Later(heard, _firstElection.At + -_settings.HeartbeatInterval);
         heard = _last[member.Node].Heard = world.Now;
@@ -157,8 +168,7 @@ internal sealed class Liveness(World world) : MemberChecker
         if (link.AwaitsOnlyClose && world.HistoryCheckers.Expiry.IsClosedByClient(link.Session) && !world.Scenario.ChangesMembers
             && member is { Server.State: ServerState.Serving, Disk.HasFailed: false }
             && TrueTime.Later(_roleChangedAt, _installedAt) < world.Now
-            && member.Limits is { ClientBytes: > 1 << 20, NotificationsPerTransaction: > 1000 }
-                and { NotificationBytesPerTransaction: > 1000, AclEntriesPerTransaction: > 1000 })   // smaller limits close connections
+            && !SpuriousClose.AreLow(member.Limits))
             world.Checkers.Report("CloseReply", $"Member {member.Id} drops {link.Client.Name} without the reply to its closeSession.");
     }
 
@@ -259,10 +269,8 @@ internal sealed class Liveness(World world) : MemberChecker
     {
         var health = world.QuorumHealth;
         var majority = Array.FindAll(world.Members, health.IsInMajority);
-        // A leader outside the majority that some members can still hear prevents the others from electing a new one.
-        if (world.Members.Except(majority).Any(it => it.Leads && majority.Any(one => now - _heard[one.Node, it.Node] < AllowedTimeout)))
-            _obstructedAt = now;
         _ledAt = majority.Any(static member => member.Leads) ? now : _ledAt;
+        TrackElectionTimeout(majority, hasLeader: _ledAt == now && !majority.Any(static member => member.Server!.RefusesClients));
         var since = TrueTime.Later(health.Since, _obstructedAt);
         foreach (var member in majority)
             since = TrueTime.Later(since, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
@@ -273,12 +281,21 @@ internal sealed class Liveness(World world) : MemberChecker
                 _leftOutAt[member.Node] = now;
             var due = TrueTime.Later(since, _leftOutAt[member.Node]);
             Demand("Election", member.Server!.RefusesClients ? due : TrueTime.Later(due, _ledAt),
-                LeaderlessLimit + 4 * _settings.ElectionTimeoutMax, member, "has been in a healthy majority, but has no leader");
+                OnAnyClock(ElectionTimeouts * _electionTimeout) + Slack, member, "has been in a healthy majority, but has no leader");
         }
         if (world.Leader is { } leader && leader.Server!.LogEnd > _committed
             && majority.All(member => (member.Term, member.KnownLeader) == (leader.Term, leader.Id)))
             Demand("LeaderProgress", TrueTime.Later(_stalledSince, TrueTime.Later(health.Since, _roleChangedAt)),
                 OnAnyClock(3 * AllowedTimeout) + Slack, leader, "has led a healthy majority, but has committed nothing");
+    }
+
+    /// <summary>Takes the allowed timeout for the next election, or a shorter one if no member of the majority claims a longer.</summary>
+    private void TrackElectionTimeout(MemberComputer[] majority, bool hasLeader)
+    {
+        var claimed = majority.Select(static member => member.Server!.ElectionTimeout).DefaultIfEmpty().Max();
+        var present = claimed < AllowedTimeout ? claimed : AllowedTimeout;
+        if (hasLeader || present > _electionTimeout)
+            _electionTimeout = present;
     }
 
     private void InspectMember(MemberComputer member, TrueTime now)
@@ -312,7 +329,10 @@ internal sealed class Liveness(World world) : MemberChecker
     private bool Demand(string property, TrueTime since, TimeSpan limit, MemberComputer member, string what, ClientLink? link = null)
     {
         if (since + limit < world.Now)
-            world.Checkers.Report(property, $"Since {since} member {member.Id} {what}{(link is null ? "" : $" {link.Client.Name}")}.");
+        {
+            var wait = new Wait($"member {member.Id} {what}{(link is null ? "" : $" {link.Client.Name}")}", since);
+            world.Checkers.Report(property, $"Since {since} {wait.Text}.", wait);
+        }
         return since != TrueTime.Never;
     }
 

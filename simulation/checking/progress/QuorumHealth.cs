@@ -2,8 +2,8 @@ namespace Quorate.Simulation;
 
 /// <summary>
 /// What the world sees of the ensemble's health: which voters are a healthy majority, and which members a working leader can reach. They
-/// are connected in both directions, with disks at full speed. If the membership changes, all servers are needed, since any of them may
-/// be a voter.
+/// are connected in both directions, with disks at full speed. If the membership changes, any server may be a voter, so all are needed
+/// except for the <see cref="AbsentServers"/>.
 /// </summary>
 internal sealed class QuorumHealth(World world)
 {
@@ -32,7 +32,7 @@ internal sealed class QuorumHealth(World world)
     public bool IsInMajority(MemberComputer member) => (_majority >> member.Node & 1) != 0;
 
     private bool IsProgressPossible =>
-        (world.Scenario.Network.Loss <= LossMax || world.Phase == Phase.Calm) && world.FaultAtlas.Loss is null;
+        (world.Scenario.Network.Loss <= LossMax || world.Phase >= Phase.Calm) && world.FaultAtlas.Loss is null;
 
     /// <summary>Looks for the majority again, after a member, a role, a disk or a link has changed.</summary>
     public void Update()
@@ -62,7 +62,9 @@ internal sealed class QuorumHealth(World world)
     }
 
     private bool IsMajority(uint group, int voters) =>
-        group != 0 && BitOperations.PopCount(group) > (world.Scenario.ChangesMembers ? voters - Outsiders - 1 : voters / 2);
+        group != 0 && BitOperations.PopCount(group) > (world.Scenario.ChangesMembers ? voters - Unneeded - 1 : voters / 2);
+
+    private int Unneeded => Outsiders + world.AbsentServers.Count;
 
     /// <summary>The number of servers that neither their file nor their folder names, and that have lost no disk. None is needed.</summary>
     private int Outsiders =>

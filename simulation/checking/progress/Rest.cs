@@ -2,34 +2,41 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of convergence. In the calm phase a healthy connected majority comes to rest, whatever the other members do: it has a
-/// leader, its clients have their replies, and its members have applied the same entries. Only proven damage to committed data excuses it.
+/// leader, its clients have their replies, and its members have applied the same entries. In the healed phase all members do. Only proven
+/// damage to committed data excuses them.
 /// </summary>
 internal sealed class Rest(World world) : Checker
 {
     /// <inheritdoc/>
+    public override void CalmEnding(TrueTime now) => RunEnding(now);
+
+    /// <inheritdoc/>
     public override void RunEnding(TrueTime now)
     {
-        if (world.Checkers.Violation is not null || world.Phase != Phase.Calm || world.FaultAtlas.Loss is not null)
+        if (world.Checkers.Violation is not null || world.Phase < Phase.Calm || world.FaultAtlas.Loss is not null)
             return;
         if (!world.IsAtRest)
-            Report(Unrest(now));
+            ReportUnrest();
         else if (world.Leader!.AppliedIndex < world.HistoryCheckers.CommittedHistory.Last)
             Report($"The core ends at entry {world.Leader.AppliedIndex}, but a later one had been applied.");
-        else if (world.Scenario.Others == OthersState.Well && world.Members.Count(static member => member.Leads) > 1)
-            Report("At the end of the calm more than one healthy member leads.");
+        else if (!world.AreOthersImpaired && world.Members.Count(static member => member.Leads) > 1)
+            Report("At the end more than one healthy member leads.");
     }
 
-    private string Unrest(TrueTime now)
+    /// <summary>Reports members first, since their clients may wait for them.</summary>
+    private void ReportUnrest()
     {
-        var core = world.Scenario.Core.Select(id => world.Members[world.NodeOf(id)]).Select(static member => string.Create(
-            CultureInfo.InvariantCulture,
-            $"member {member.Id} is {(member.IsUp ? member.Server!.State.ToString() : "down")}, {member.Role} of term {member.Term}, "
-            + $"has applied {member.AppliedIndex}"
-            + $"{(member.Failure is { } failure ? $" and failed once: {failure}" : "")}"));
-        var waiting = world.Actors.Where(static actor => !actor.IsFinished).Take(10).Select(static actor =>
-            $"{actor.Name} ({(actor.Server is { } server ? $"connected to member {server.Id}" : "without a connection")})");
-        return $"The core did not come to rest: {string.Join("; ", core)}. Not finished: {string.Join(", ", waiting)}."
-            + $" {world.Orchestrator?.Unrest()}".TrimEnd()
-            + $"{(world.Waiting(now) is { } operation ? $" {operation} waits since {operation.Called}." : "")}";
+        var members = world.Core.Select(member => Waits.Of(member, world)).OfType<Wait>();
+        var clients = world.Scenario.Processes.Zip(world.Actors).Where(static it => !it.Second.IsFinished)
+            .Select(it => Waits.Of(it.Second, it.First.Number, world));
+        var requests = world.OverdueOperations.OrderBy(static it => it.Number).Select(Waits.Of);
+        List<Wait> waits = [.. members.OrderBy(static it => it.Since), .. clients.Union(requests).OrderBy(static it => it.Since)];
+        if (world.Orchestrator?.Unrest() is { } unrest)
+            waits.Add(new($"the autopilot has not finished: {unrest.TrimEnd('.')}", world.Leader!.ProgressedAt));
+        if (world.Export.IsUnderWay)
+            waits.Add(new("an export waits for its backup", world.LastFault));
+        if (waits.Count == 0)
+            waits.Add(new($"{world.Leader!.Name} leads, although it is outside the core", world.QuorumHealth.ElectedAt));
+        Report($"The {(world.Phase == Phase.Calm ? "core" : "healed cluster")} did not come to rest: {Waits.Text(waits)}.", waits[0]);
     }
 }

@@ -24,6 +24,9 @@ internal sealed class RegistrationConsistency(CommittedHistory history) : Commit
     }
 
     /// <inheritdoc/>
+    public override void CalmEnding(TrueTime now) => RunEnding(now);
+
+    /// <inheritdoc/>
     public override void RunEnding(TrueTime now)
     {
         foreach (var (path, session) in _registrants)

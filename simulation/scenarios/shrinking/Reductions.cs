@@ -75,7 +75,7 @@ internal static class Reductions
                 Disk = ResetAll(Knobs.Disk, scenario.Disk, defaults.Disk),
             },
             scenario with { Others = OthersState.Well }, scenario with { Core = [] }, scenario with { HasLongCalm = false },
-            scenario with { NextSettings = null }, scenario with { NextLimits = null },
+            scenario with { Absent = [] }, scenario with { NextSettings = null }, scenario with { NextLimits = null },
             scenario with { Links = [] }, .. scenario.Links.Select(link => scenario with { Links = [.. scenario.Links.Except([link])] }),
             scenario with { Zones = [] }, WithClients(scenario, static client => client with { Zone = 1 }),
             WithClients(scenario, static client => client with { WritesGuarded = false }),

@@ -2,7 +2,8 @@ namespace Quorate.Simulation.Shrinking;
 
 /// <summary>
 /// Decides whether two violations are the same: they have the same checker and the same text except for names and numbers. A reduced
-/// scenario may have a different violation, which says nothing about the original one.
+/// scenario may have a different violation, which says nothing about the original one. Of a liveness failure, only the wait
+/// that it goes back to counts.
 /// </summary>
 internal sealed class ViolationMatcher(Violation violation)
 {
@@ -21,22 +22,7 @@ internal sealed class ViolationMatcher(Violation violation)
     }
 
     private static HashSet<string> Words(Violation violation) =>
-        [.. Reason(violation).Split([' ', ',', ';', ':', '.', '(', ')', '[', ']'], StringSplitOptions.RemoveEmptyEntries)
+        [.. (violation.Wait?.Text ?? violation.Text)
+            .Split([' ', ',', ';', ':', '.', '(', ')', '[', ']'], StringSplitOptions.RemoveEmptyEntries)
             .Where(static word => word.All(char.IsLetter)).Select(static word => word.ToLowerInvariant())];
-
-    /// <summary>
-    /// Returns the part of a violation that identifies its cause. If the core did not come to rest, the text lists the state of all
-    /// members. Then the cause is the error of a failed member, or else whether there was a leader and whether a request waited.
-    /// </summary>
-    private static string Reason(Violation violation)
-    {
-        const string failed = "failed once: ";
-        if (violation.Checker != nameof(Rest))
-            return violation.Text;
-        var failure = violation.Text.IndexOf(failed, StringComparison.Ordinal);
-        if (failure >= 0)
-            return violation.Text[failure..].Split(';', 2)[0].Split(". Not finished", 2)[0];
-        return (violation.Text.Contains(" Leader of term", StringComparison.Ordinal) ? "led " : "leaderless ")
-            + (violation.Text.Contains(" waits since ", StringComparison.Ordinal) ? "waiting" : "idle");
-    }
 }

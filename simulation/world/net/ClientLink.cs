@@ -39,7 +39,6 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private readonly StreamBuffer _unread = new();
     private bool _isPaused, _isClosedByServer, _isFrameServed;
     private PendingLink? _pending;   // the connection as the gate knows it, until the first reply
-    private bool _isAdmitted;
     private bool _hasAsked;   // bytes that follow an ignored attempt cause a reset
     private long _pendingToClient;
     private (long Replies, long Requests) _counted;   // in the memory of the member's host
@@ -67,6 +66,18 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     /// <summary>The session of the connection, as soon as the client knows it.</summary>
     public SessionId Session { get; set; }
+
+    /// <summary>When the gate passed the connection to the server.</summary>
+    public TrueTime AdmittedAt { get; private set; } = TrueTime.Never;
+
+    /// <summary>What the client's ConnectRequest asks for; null until the host has delivered a valid one.</summary>
+    public RequestedSession? Handshake { get; private set; }
+
+    /// <summary>The session that the member has granted, or none.</summary>
+    public SessionId GrantedSession { get; private set; }
+
+    /// <summary>Whether the client has sent an auth or SASL packet, or has been told that it must.</summary>
+    public bool MayFailLogin { get; private set; }
 
     /// <summary>The session timeout that the member has granted.</summary>
     public TimeSpan Timeout { get; private set; }
@@ -113,6 +124,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Since when requests, read or not, have had no reply but pongs. Never if none waits or the client does not read.</summary>
     public TrueTime WaitsSince => HasRequests && !_stalls ? ServedAt : TrueTime.Never;
 
+    private bool IsAdmitted => AdmittedAt != TrueTime.Never;
+
     private bool HasRequests => _unanswered > 0 || (_isPaused && _unread.Length > 0);
 
     /// <summary>Whether the member has answered the ConnectRequest as a read-only server.</summary>
@@ -139,7 +152,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Passes the connection from the gate to the server.</summary>
     public void Admit()
     {
-        _isAdmitted = true;
+        AdmittedAt = world.Now;
         member.Opened(this);
         Deliver();
         if (HasUnreadEnd && _open[1])
@@ -411,7 +424,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         }
         else if (kind == Segment.Data)
             Take(bytes);
-        else if (!_isAdmitted && _unread.Length > 0)
+        else if (!IsAdmitted && _unread.Length > 0)
             HasUnreadEnd = true;
         else
             CloseServer();
@@ -424,7 +437,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         ServedAt = HasRequests || !_isPaused ? ServedAt : world.Now;
         _unread.Add(bytes.Span);
         world.Pool.Return(bytes);
-        if (_isAdmitted)
+        if (IsAdmitted)
             Deliver();
         else
             _pending!.BytesArrived();
@@ -451,12 +464,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 _pending!.RecordRequest();
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.Bytes.Slice(done + start, length);
-            IsOfPlainClient |= isHandshake && ConnectRequest.TryRead(frame, out var request) && !request.AsksForConfirmedPongs;
-            // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
-            if (!HasSentLastRequest && !isHandshake && frame.Length >= 2 * sizeof(int)
-                && (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) is var op
-                && (op == OpCode.CloseSession || Operations.IsUnknown(op)))
-                (HasSentLastRequest, _closeXid) = (true, op == OpCode.CloseSession ? XidOf(frame) : null);
+            if (isHandshake)
+                RecordHandshake(frame);
+            else if (frame.Length >= 2 * sizeof(int))
+                RecordRequest((OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]), XidOf(frame));
             if (XidOf(frame) == PingXid && !HasSentLastRequest)
                 world.Liveness.PingArrived(this);
             ServedAt = _unanswered++ == 0 ? world.Now : ServedAt;
@@ -470,6 +481,25 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         CountMemory();
     }
 
+    private void RecordHandshake(ReadOnlySpan<byte> frame)
+    {
+        if (!ConnectRequest.TryRead(frame, out var request))
+            return;
+        IsOfPlainClient = !request.AsksForConfirmedPongs;
+        Handshake = new(request.Session, request.LastZxidSeen);
+        network.NewestRequestOfSession[request.Session] = this;
+    }
+
+    private void RecordRequest(OpCode op, int? xid)
+    {
+        MayFailLogin |= op is OpCode.Auth or OpCode.Sasl;
+        // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
+        if (HasSentLastRequest || !(op == OpCode.CloseSession || Operations.IsUnknown(op)))
+            return;
+        HasSentLastRequest = true;
+        _closeXid = op == OpCode.CloseSession ? xid : null;
+    }
+
     private void CountMemory()
     {
         (long Replies, long Requests) retained = _open[1] ? (_pendingToClient, _unread.Length) : (0, 0);
@@ -481,10 +511,15 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         const int ReadOnlyAt = 4 * sizeof(int) + sizeof(long) + ConnectResponse.PasswordLength;
         if (!HasReply && frames.Length >= ReadOnlyAt)
-            Timeout = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32BigEndian(frames[(2 * sizeof(int))..]));
-        IsReadOnly |= !HasReply && frames.Length > ReadOnlyAt && frames[ReadOnlyAt] == 1;
-        for (var reader = new JuteReader(frames); XidOf(reader.Buffer(out _)) is { } xid;)
         {
+            Timeout = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32BigEndian(frames[(2 * sizeof(int))..]));
+            GrantedSession = new(BinaryPrimitives.ReadInt64BigEndian(frames[(3 * sizeof(int))..]));
+        }
+        IsReadOnly |= !HasReply && frames.Length > ReadOnlyAt && frames[ReadOnlyAt] == 1;
+        var reader = new JuteReader(frames);
+        for (var frame = reader.Buffer(out _); XidOf(frame) is { } xid; frame = reader.Buffer(out _))
+        {
+            MayFailLogin |= HasReply && ErrorOf(frame) == ErrorCode.SessionClosedRequireSaslAuth;
             (_unanswered, ServedAt) = (_unanswered - (xid == EventXid ? 0 : 1), xid is EventXid or PingXid ? ServedAt : world.Now);
             _closeXid = xid == _closeXid ? null : _closeXid;
         }
@@ -494,7 +529,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         ClosedAt = world.Now;
         _pending?.Leave(byClient: !_isClosedByServer);
-        if (_isAdmitted && member.ProcessNumber == _processNumber)
+        if (IsAdmitted && member.ProcessNumber == _processNumber)
             member.Post(new((int)InputKind.ClientClosed, Id.Value, default, default));
         Drop(1);
     }
@@ -555,5 +590,11 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     private static int? XidOf(ReadOnlySpan<byte> frame) => BinaryPrimitives.TryReadInt32BigEndian(frame, out var xid) ? xid : null;
 
+    private static ErrorCode ErrorOf(ReadOnlySpan<byte> reply) =>
+        (ErrorCode)BinaryPrimitives.ReadInt32BigEndian(reply[(sizeof(int) + sizeof(long))..]);
+
     private int Node(int side) => side == 0 ? client.Node : member.Node;
 }
+
+/// <summary>The session that a ConnectRequest names, or none for a new one, and the newest zxid that its client has seen.</summary>
+internal sealed record RequestedSession(SessionId Session, Zxid LastZxidSeen);

@@ -49,6 +49,9 @@ internal sealed class Network
     /// <summary>The connection on which the client of each session has last received data.</summary>
     public Dictionary<SessionId, ClientLink> NewestOfSession { get; } = [];
 
+    /// <summary>The connection on which a member has last been asked for each session.</summary>
+    public Dictionary<SessionId, ClientLink> NewestRequestOfSession { get; } = [];
+
     /// <summary>The longest time that data was in transit, apart from faults.</summary>
     public TimeSpan LongestTransit { get; private set; }
 
@@ -131,7 +134,7 @@ internal sealed class Network
         return direction.ClogUntil + direction.Chance.Exponential(plan.Tail);
     }
 
-    /// <summary>Returns true with a probability per million, from the random stream of a direction. False in the calm phase.</summary>
+    /// <summary>Returns true with a probability per million, from the random stream of a direction. False outside the storm.</summary>
     public bool Happens(int from, int to, int perMillion) =>
         _world.Phase == Phase.Storm && _directions[from * _nodes + to].Chance.Happens(perMillion);
 

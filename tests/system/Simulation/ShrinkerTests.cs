@@ -137,19 +137,15 @@ public class ShrinkerTests
     }
 
     [Theory]
-    [InlineData(
-        "member 2 is down, Follower of term 9, has applied 3 and failed once: The snapshot that is named is not there. Not finished: .",
-        true)]
-    [InlineData(
-        "member 2 is down, Follower of term 9, has applied 3 and failed once: A segment of the journal is damaged. Not finished: .", false)]
-    [InlineData("member 2 is Serving, Follower of term 9, has applied 3. Not finished: client 1 (connected to member 2).", false)]
-    public void A_core_that_does_not_come_to_rest_must_have_the_same_reason(string text, bool isSame)
+    [InlineData("member 2 is down after this error: The snapshot that is named is not there", true)]
+    [InlineData("member 2 is down after this error: A segment of the journal is corrupt", false)]
+    [InlineData("client 1 waits for a member to accept its session", false)]
+    public void A_core_that_does_not_come_to_rest_must_have_the_same_reason(string wait, bool isSame)
     {
-        var violation = new Violation(
-            "Rest",
-            "The core did not come to rest: member 1 is down, Leader of term 4, has applied 20 and failed once: The snapshot that is "
-            + "named is not there. Not finished: client 3.", default);
-        Assert.Equal(isSame, new ViolationMatcher(violation).Matches(new("Rest", "The core did not come to rest: " + text, default)));
+        var violation = Unrest("member 1 is down after this error: The snapshot that is named is not there");
+        Assert.Equal(isSame, new ViolationMatcher(violation).Matches(Unrest(wait)));
+
+        static Violation Unrest(string wait) => new("Rest", "The core did not come to rest.", default) { Wait = new(wait, default) };
     }
 
     [Fact]

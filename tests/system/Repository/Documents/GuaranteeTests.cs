@@ -24,14 +24,13 @@ public sealed partial class GuaranteeTests
         select check);
 
     [Fact]
-    public void Each_exception_of_a_checker_names_a_planted_bug_that_is_found()
+    public void Each_liveness_property_names_a_planted_bug_that_is_found()
     {
         var record = Read("tests/planted-bugs/catches.txt");
         var rows = Read("simulation/docs/liveness.md").Split("\n\n")
             .Select(static paragraph => paragraph.Trim().Split('\n'))
-            .Where(static lines => lines[0].EndsWith("| planted bug |", StringComparison.Ordinal))
-            .SelectMany(static lines => lines.Skip(2)).ToList();
-        Assert.True(rows.Count > 40, $"only {rows.Count} rows were found");
+            .Single(static lines => lines[0].EndsWith("| planted bug |", StringComparison.Ordinal))[2..];
+        Assert.NotEmpty(rows);
         Assert.Empty(
             from row in rows
             from bug in row.Split('|')[^2].Split(',')

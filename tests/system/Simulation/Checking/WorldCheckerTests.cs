@@ -114,7 +114,7 @@ public class WorldCheckerTests
         Assert.Null(RestFinding(Small() with { Core = [new(1), new(2)], Others = OthersState.Down }, _ => { }));
 
     [Fact]
-    public void A_split_core_is_found() => Assert.StartsWith("The core did not come to rest: member 1 is", RestFinding(Small(), world =>
+    public void A_split_core_is_found() => Assert.Contains("member 1 waits for a leader", RestFinding(Small(), world =>
     {
         for (var from = 0; from < 3; from++)
             for (var to = 0; to < 3; to++)
@@ -127,7 +127,7 @@ public class WorldCheckerTests
         Assert.Contains("member 3 is down", RestFinding(Small(), world => world.Members[2].GiveUp()), StringComparison.Ordinal);
 
     [Fact]
-    public void A_client_without_answers_is_found() => Assert.Contains("Not finished: client 1", RestFinding(Small(clients: 1), world =>
+    public void A_client_without_answers_is_found() => Assert.Contains("client 1 waits", RestFinding(Small(clients: 1), world =>
     {
         for (var member = 0; member < 3; member++)
             world.Network.Cut(world.Actors[0].Node, member);

@@ -1,0 +1,140 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of the healed phase, in which no fault is left, but no disk is repaired. While the clients work, each member that can start
+/// must catch up and serve a new client. Then a bare majority must do without the leader, which shows that its voters count.
+/// </summary>
+internal sealed class Availability(World world) : Checker
+{
+    /// <summary>A member may have had a snapshot under way, and need a newer one. Any more mean that catching up starts over.</summary>
+    private const int SnapshotsMax = 2;
+
+    private const int ClientBytesMin = 32 << 10;
+
+    /// <summary>The number under which the diagram records the partition. The faults of the scenario count from 0.</summary>
+    private const int PartitionNumber = -1;
+
+    private readonly int[] _snapshots = new int[world.Scenario.Servers];   // installed under the present leader
+    private Membership _membership = Membership.Empty;
+    private int _newClients;
+    private bool _isPartitioned;
+
+    /// <summary>The last time at which this phase kept voters cut off.</summary>
+    public TrueTime LastFault { get => _isPartitioned ? world.Now : field; private set; }
+
+    /// <summary>Returns whether a server is a current member, and has not proved unable to start as that member.</summary>
+    public bool MustServe(MemberComputer server)
+    {
+        if (server.IsGivenUp || _membership.Find(server.Id) is not { } listed)
+            return false;
+        var isDiskKnown = listed.DiskId != 0 && server is { IsUp: true, IsReading: false };
+        return !isDiskKnown || listed.Matches(server.Server!.Identity.DiskId);
+    }
+
+    /// <summary>Runs the phase up to the final rest. The calm must have ended with a leader. Returns false after a violation.</summary>
+    public bool Run()
+    {
+        _membership = world.Leader!.Server!.Membership;
+        world.Checkers.Write("all faults end, and the clients work again.");
+        foreach (var client in world.Actors)
+            client.ResumeWork();
+        if (!ServeNewClients(world.Members, "All faults have ended"))
+            return false;
+        foreach (var client in world.Actors)
+            client.Finish();
+        return ServeWithBareMajority();
+    }
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader) => _snapshots[world.NodeOf(member)] = 0;
+
+    /// <inheritdoc/>
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest)
+    {
+        var server = world.Members[world.NodeOf(member)];
+        if (world.Phase != Phase.Healed || server.IsReading)
+            return;
+        if (++_snapshots[server.Node] > SnapshotsMax)
+            Report($"All faults have ended, but member {member} has installed {SnapshotsMax + 1} snapshots of one leader.");
+    }
+
+    /// <summary>Cuts off as many voters as a majority can spare: the leader, and then the core, which the calm has needed.</summary>
+    private bool ServeWithBareMajority()
+    {
+        var voters = world.Members.Where(server => MustServe(server) && _membership.IsVoter(server.Id)).ToList();
+        var spare = _membership.SpareVoters(listed => voters.Exists(voter => voter.Id == listed.Id));
+        if (spare <= 0)
+            return true;
+        var inOrder = voters.OrderBy(voter => voter != world.Leader).ThenBy(voter => !world.Scenario.Core.Contains(voter.Id));
+        var cutOff = inOrder.Take(spare).ToList();
+        List<(int From, int To)> directions =
+        [
+            .. from inside in cutOff
+            from outside in world.Members.Except(cutOff)
+            from direction in new[] { (inside.Node, outside.Node), (outside.Node, inside.Node) }
+            select direction,
+        ];
+        var ids = string.Join(',', cutOff.Select(static voter => voter.Id));
+        BeginPartition($"cut {ids} | others", cutOff, directions);
+        var isServed = ServeNewClients([.. voters.Except(cutOff)], $"A majority is healthy without {ids}");
+        EndPartition(directions);
+        return isServed;
+    }
+
+    private void BeginPartition(string text, List<MemberComputer> cutOff, List<(int From, int To)> directions)
+    {
+        _isPartitioned = true;
+        world.Checkers.Write($"{text}, so that each other voter is needed.");
+        world.DiagramData?.FaultBegan(PartitionNumber, new(world.Now, "cut", text, [.. cutOff.Select(static it => it.Node)], directions));
+        directions.ForEach(direction => world.Network.Cut(direction.From, direction.To));
+        world.QuorumHealth.Update();
+    }
+
+    private void EndPartition(List<(int From, int To)> directions)
+    {
+        _isPartitioned = false;
+        LastFault = world.Now;
+        world.Checkers.Write("the partition ends.");
+        world.DiagramData?.FaultEnded(PartitionNumber);
+        directions.ForEach(direction => world.Network.Heal(direction.From, direction.To));
+        world.QuorumHealth.Update();
+    }
+
+    /// <summary>Gives each server a client that knows no other, and waits until their writes are acknowledged.</summary>
+    private bool ServeNewClients(IReadOnlyList<MemberComputer> servers, string situation)
+    {
+        if (world.Actors.Count == 0)
+            return true;   // new clients need the computer of another
+        var began = world.Now;
+        var clients = servers.Where(MustServe).Where(HasRoom).Select(server => (Server: server, Computer: StartNewClient(server))).ToList();
+        var unserved = clients.Where(client => MustServe(client.Server) && !client.Computer.IsFinished).Select(static it => it.Server);
+        var hasPassed = world.RunUntilProgress(() => !unserved.Any());
+        if (hasPassed && world.FaultAtlas.Loss is null && unserved.Any())
+        {
+            var waits = unserved.Select(server => Waits.Of(server, world) ?? new($"{server.Name} serves no new client", began)).ToList();
+            Report($"{situation}, but a new client's write is not acknowledged: {Waits.Text(waits)}.", waits[0]);
+        }
+        clients.ForEach(static client => client.Computer.Finish());
+        return world.Checkers.Violation is null;
+    }
+
+    /// <summary>Returns whether the limits of a server admit one more client, whatever the clients of the scenario do.</summary>
+    private bool HasRoom(MemberComputer server) =>
+        server.Limits.Connections > world.Actors.Count && server.Limits.ClientBytes >= ClientBytesMin;
+
+    /// <summary>Starts a process on the computer of the first client. Its number follows those of all fleets and witnesses.</summary>
+    private ActorComputer StartNewClient(MemberComputer server)
+    {
+        var host = world.Actors[0];
+        var number = 1 + (Scenario.FleetMax + ++_newClients) * world.Scenario.Clients.Count;
+        var plan = new ClientPlan { Number = number, SessionTimeout = server.Settings.MaxSessionTimeout };
+        var mustLogIn = server.Settings.RequiredSchemes.Count > 0;
+        var client = new ActorComputer(
+            world, $"a new client of {server.Name}", host.Node, number, host.Clock, ports => new NewClient(plan, ports, mustLogIn))
+        {
+            Members = [server.Id],
+        };
+        client.Start();
+        return client;
+    }
+}

@@ -1,0 +1,95 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of closed connections. A member that has been settled for a while closes a client's connection only for a reason that the
+/// world has seen, too: in what the client has sent, in the state of its session, or in the member's limits.
+/// </summary>
+internal sealed class SpuriousClose(World world) : MemberChecker
+{
+    private readonly Dictionary<SessionId, (TrueTime Previous, TrueTime Last)> _attachedAt = [];
+    private readonly HashSet<SessionId> _closing = [];   // by a decision that may not be committed yet
+    private readonly TrueTime[] _installedAt = new TrueTime[world.Scenario.Servers];
+    private readonly bool[] _mustStop = new bool[world.Scenario.Servers];
+    private LogIndex _applied;
+
+    /// <summary>Returns whether limits are so low that a well-behaved client can lose its connection to one of them.</summary>
+    public static bool AreLow(Limits limits) => limits.ClientBytes <= 1 << 20 || limits.NotificationsPerTransaction <= 1000
+        || limits.NotificationBytesPerTransaction <= 1000 || limits.AclEntriesPerTransaction <= 1000;
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member) => _mustStop[world.NodeOf(member)] = false;
+
+    /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _applied = start;
+
+    /// <inheritdoc/>
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) =>
+        _installedAt[world.NodeOf(member)] = world.Now;
+
+    /// <inheritdoc/>
+    public override void SessionTimedOut(MemberComputer leader, SessionId session) => _closing.Add(session);
+
+    /// <inheritdoc/>
+    public override void Reads(MemberComputer member, in Input input)
+    {
+        if (input is { Kind: InputKind.Operator, Subject: (ulong)OperatorRequest.Stop })
+            _mustStop[member.Node] = true;
+        else if (input is { Kind: InputKind.Operator, Subject: (ulong)OperatorRequest.ExpireSession })
+            _closing.Add(new(BinaryPrimitives.ReadInt64LittleEndian(input.Bytes)));
+    }
+
+    /// <inheritdoc/>
+    public override void Applied(ServerId member, in AppliedEntry entry)
+    {
+        if (entry.Index <= _applied)
+            return;
+        _applied = entry.Index;
+        if (entry.Command.Kind == CommandKind.Attach)
+            _attachedAt[entry.Command.Session] = (_attachedAt.GetValueOrDefault(entry.Command.Session).Last, world.Now);
+    }
+
+    /// <inheritdoc/>
+    public override void Closes(MemberComputer member, ClientLink link)
+    {
+        if (!link.IsOpenAtMember || !world.Liveness.MustKeepConnections(member))
+            return;
+        if (HasReason(member) || HasGivenReason(link) || HasSessionLeft(link) || IsAtLimit(member))
+            return;
+        var what = link.HasReply ? "closes the connection of" : "rejects";
+        Report($"Member {member.Id} has been settled since {world.Liveness.SettledSince(member)}, but {what} {link.Client.Name}.");
+    }
+
+    /// <summary>Returns whether a member closes all its connections. Other checkers judge whether it may fail.</summary>
+    private bool HasReason(MemberComputer member) =>
+        _mustStop[member.Node] || _installedAt[member.Node] == world.Now || world.StoppedWrites.HaveStopped
+        || member.Server!.State == ServerState.Failed;
+
+    private bool HasGivenReason(ClientLink link)
+    {
+        var member = link.Member;
+        if (link.AskedAt == TrueTime.Never)
+            return world.Now - link.AdmittedAt >= member.Settings.HandshakeTimeout / 2;   // on any clock
+        if (link.Handshake is not { } handshake)
+            return true;   // a four-letter word, or not a handshake
+        var hasSeenMore = !link.HasReply && handshake.LastZxidSeen > member.BeforeBatch.Zxid;
+        return hasSeenMore || link.MayFailLogin || link.HasSentLastRequest || link.IsReadOnly;
+    }
+
+    /// <summary>Returns whether the session of a connection was refused, has ended, or has been requested on another connection.</summary>
+    private bool HasSessionLeft(ClientLink link)
+    {
+        if (!link.HasReply)
+            return false;
+        var session = link.GrantedSession;
+        if (!world.HistoryCheckers.Expiry.IsOpen(session) || _closing.Contains(session))
+            return true;
+        // A handshake that its client has abandoned can take effect after a later one.
+        var (previous, last) = _attachedAt.GetValueOrDefault(session);
+        var otherAttachedAt = link.Handshake!.Session == SessionId.None ? last : previous;
+        return otherAttachedAt >= link.AskedAt || world.Network.NewestRequestOfSession.GetValueOrDefault(session, link) != link;
+    }
+
+    private bool IsAtLimit(MemberComputer member) =>
+        AreLow(member.Limits) || member.Limits.WatchesPerConnection < int.MaxValue
+        || world.Network.Clients.Count(link => link.Member == member && link.IsOpenAtMember) >= member.Limits.Connections;
+}

@@ -1,0 +1,61 @@
+namespace Quorate.Simulation;
+
+/// <summary>
+/// The servers that are down in the calm of a run with reconfigs. No scenario can know the membership by then, so a server returns as soon
+/// as the rest are no majority of a membership that a running server knows.
+/// </summary>
+internal sealed class AbsentServers(World world)
+{
+    private readonly List<MemberComputer> _absent = [];
+
+    public int Count => _absent.Count;
+
+    public bool Contains(MemberComputer server) => _absent.Contains(server);
+
+    /// <summary>Takes down the servers that the scenario names.</summary>
+    public void Leave()
+    {
+        foreach (var server in world.Members.Where(server => world.Scenario.Absent.Contains(server.Id)).Except(_absent))
+        {
+            _absent.Add(server);
+            world.Checkers.Write($"member {server.Id} stays down while it is not needed.");
+            server.ForceDown(CrashMode.Tear);
+        }
+    }
+
+    public void ReturnNeeded()
+    {
+        while (_absent.Find(IsNeeded) is { } needed)
+            Return(needed);
+    }
+
+    public void ReturnAll()
+    {
+        while (_absent.Count > 0)
+            Return(_absent[0]);
+    }
+
+    private void Return(MemberComputer server)
+    {
+        _absent.Remove(server);
+        world.Checkers.Write($"member {server.Id} returns.");
+        server.AllowUp();
+    }
+
+    private bool IsNeeded(MemberComputer absent)
+    {
+        // It takes all founders to found a cluster, and the operator may have to add any server again.
+        if (world.HistoryCheckers.CommittedHistory.Last == LogIndex.Zero || world.ReconfigQueue.IsRequired)
+            return true;
+        return world.Members.Where(static server => server is { IsUp: true, IsReading: false })
+            .SelectMany(static server => new[] { server.Server!.Membership, server.Server.Raft.AppliedMembership })
+            .Any(membership => membership.IsVoter(absent.Id) && membership.SpareVoters(IsPresent) < 0);
+    }
+
+    private bool IsPresent(Member voter)
+    {
+        var server = world.Members[world.NodeOf(voter.Id)];
+        var hasOtherDisk = server is { IsUp: true, IsReading: false } && !voter.Matches(server.Server!.Identity.DiskId);
+        return !Contains(server) && !hasOtherDisk;
+    }
+}
