@@ -14,14 +14,14 @@ public sealed class PlantedBugShrinkTests : IDisposable
     public async Task A_snapshot_without_its_flush_is_shrunk_to_one_crash_and_few_clients()
     {
         var (file, page) = (Path.Combine(_folder.FullName, "small.scenario"), Path.Combine(_folder.FullName, "small.html"));
-        var (code, output, _) = await PlantedBugTests.Run("shrink", "SnapshotNotFlushed", "ordinary", "15", "1", "150", file, page);
+        var (code, output, _) = await PlantedBugTests.Run("shrink", "SnapshotNotFlushed", "ordinary", "8", "1", "150", file, page);
         Assert.True(code == 0, output);
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.StartsWith("SpuriousFailure: Member 1 ", lines[0], StringComparison.Ordinal);
         Assert.StartsWith("SpuriousFailure: Member 1 ", lines[^1], StringComparison.Ordinal);
 
         var cancel = TestContext.Current.CancellationToken;
-        var before = WorldKinds.Ordinary.Expand(15, members: 1);
+        var before = WorldKinds.Ordinary.Expand(8, members: 1);
         var small = ScenarioText.Parse(await File.ReadAllTextAsync(file, cancel));
         Assert.True(before.Faults.Count > 20 && before.Clients.Count > 6);
         Assert.Equal(FaultKind.Crash, Assert.Single(small.Faults).Kind);
