@@ -138,7 +138,7 @@ public class SimDiskTests
         bench.Disk.DropGivenUp();
         Assert.False(bench.Disk.HasFailed);
         var found = bench.Contents(File)[..8_000];
-        Assert.Equal([1, 2], found.Distinct().Order());
+        Assert.Equal<byte>([1, 2], found.Distinct().Order());
         Assert.Equal(found, Assert.Single(bench.Disk.Flushed()).Bytes);
     }
 
