@@ -44,12 +44,12 @@ internal sealed class AbsentServers(World world)
 
     private bool IsNeeded(MemberComputer absent)
     {
-        // It takes all founders to found a cluster, and the operator may have to add any server again.
-        if (world.HistoryCheckers.CommittedHistory.Last == LogIndex.Zero || world.ReconfigQueue.IsRequired)
+        // It takes all founders to found a cluster, also after a cutover, and the operator may have to add any server again.
+        if (world.Scenario.HasCutovers || world.ReconfigQueue.IsRequired)
             return true;
-        return world.Members.Where(static server => server is { IsUp: true, IsReading: false })
-            .SelectMany(static server => new[] { server.Server!.Membership, server.Server.Raft.AppliedMembership })
-            .Any(membership => membership.IsVoter(absent.Id) && membership.SpareVoters(IsPresent) < 0);
+        var known = world.Members.Where(static server => server is { IsUp: true, IsReading: false } && server.AppliedIndex > LogIndex.Zero)
+            .SelectMany(static server => new[] { server.Server!.Membership, server.Server.Raft.AppliedMembership }).ToList();
+        return known.Count == 0 || known.Exists(membership => membership.IsVoter(absent.Id) && membership.SpareVoters(IsPresent) < 0);
     }
 
     private bool IsPresent(Member voter)

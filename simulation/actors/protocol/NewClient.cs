@@ -9,11 +9,17 @@ internal sealed class NewClient(ClientPlan plan, IActorPorts ports, bool mustLog
 
     public override bool IsFinished => _isServed;
 
+    protected override TimeSpan ServerTimeout => Plan.SessionTimeout / 8;
+
     protected override void Act()
     {
-        if (Unanswered == 0 && !_isServed)
-            SendRequest(new Request.Create(OpCode.Create, $"/new-client-{Plan.Number}", null, Acl.Open, Ephemeral));
-        Sleep(Plan.ThinkTime);
+        if (Unanswered > 0 || _isServed)
+        {
+            Ping(Timeout / 3);
+            return;
+        }
+        SendRequest(new Request.Create(OpCode.Create, $"/new-client-{Plan.Number}", null, Acl.Open, Ephemeral));
+        Sleep(Timeout / 3);
     }
 
     protected override void Reconnect()
@@ -34,6 +40,8 @@ internal sealed class NewClient(ClientPlan plan, IActorPorts ports, bool mustLog
     /// <summary>Takes any result for service, since the root's ACL or a limit may forbid the write. The model checks it.</summary>
     protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {
+        if (xid == AuthXid)
+            Sleep(TimeSpan.Zero);
         if (_isServed || xid < 0 || error == ErrorCode.ThrottledOp)
             return;
         _isServed = true;

@@ -14,6 +14,9 @@ internal sealed class Availability(World world) : Checker
     /// <summary>The number under which the diagram records the partition. The faults of the scenario count from 0.</summary>
     private const int PartitionNumber = -1;
 
+    /// <summary>The session timeout that a new client requests. It then waits for a slow member, and does not start over.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
     private readonly int[] _snapshots = new int[world.Scenario.Servers];   // installed under the present leader
     private Membership _membership = Membership.Empty;
     private int _newClients;
@@ -127,7 +130,7 @@ internal sealed class Availability(World world) : Checker
     {
         var host = world.Actors[0];
         var number = 1 + (Scenario.FleetMax + ++_newClients) * world.Scenario.Clients.Count;
-        var plan = new ClientPlan { Number = number, SessionTimeout = server.Settings.MaxSessionTimeout };
+        var plan = new ClientPlan { Number = number, SessionTimeout = Patience };
         var mustLogIn = server.Settings.RequiredSchemes.Count > 0;
         var client = new ActorComputer(
             world, $"a new client of {server.Name}", host.Node, number, host.Clock, ports => new NewClient(plan, ports, mustLogIn))
