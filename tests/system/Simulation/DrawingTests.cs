@@ -104,7 +104,7 @@ public class DrawingTests
         Assert.Equal(outcome.Digest, root.GetProperty("digest").GetString());
         Assert.Equal(ScenarioText.Print(scenario), root.GetProperty("scenario").GetString());
         Assert.Equal(scenario.Members + scenario.Clients.Count, root.GetProperty("lanes").GetArrayLength());
-        Assert.Equal(3, root.GetProperty("phases").GetArrayLength());
+        Assert.Equal(4, root.GetProperty("phases").GetArrayLength());
         Assert.Contains(root.GetProperty("stands").EnumerateArray(), static stand => stand[2].GetInt32() == 2);
         foreach (var kind in (string[])["blows", "sayings", "flights", "works", "commits", "operations", "events", "sessions"])
             Assert.NotEqual(0, root.GetProperty(kind).GetArrayLength());

@@ -83,6 +83,7 @@ public class ScenarioTextTests
             Core = [],
             Priorities = parsed.Priorities,
             Lines = parsed.Lines,
+            Absent = parsed.Absent,
             Zones = parsed.Zones,
             Links = parsed.Links,
             Settings = parsed.Settings,
@@ -96,6 +97,7 @@ public class ScenarioTextTests
         Assert.Equivalent(scenario.NextSettings ?? scenario.Settings, parsed.NextSettings ?? parsed.Settings, strict: true);
         Assert.Equal(scenario.NextLimits ?? scenario.Limits, parsed.NextLimits ?? parsed.Limits);
         Assert.Equal(scenario.Lines, parsed.Lines);
+        Assert.Equal(scenario.Absent, parsed.Absent);
         Assert.Equal(scenario.Zones, parsed.Zones);
         Assert.Equal(scenario.Links, parsed.Links);
         Assert.Equal(scenario.Core, parsed.Core);
