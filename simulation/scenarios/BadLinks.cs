@@ -17,28 +17,26 @@ internal static class BadLinks
             Disk = new() { Stalls = 0 },
             Clients = [quiet.Clients[0] with { ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 300, 5000)) }],
         };
-        var impaired = chance.Below(10) switch
+        return chance.Below(10) switch
         {
             0 => Deployments.WithFaults(scenario, [Impair("follower", ref chance)]),
             1 => Deployments.WithFaults(scenario, scenario.Ids.Select(static id => $"at 10s congest {id} -> others for 53s by 40ms")),
             2 => WithDistantLeader(scenario),
-            3 or 4 => Deployments.WithFaults(scenario, [Impair("leader", ref chance)]),
+            3 or 4 => WithFailingHandovers(Deployments.WithFaults(scenario, [Impair("leader", ref chance)])),
             5 => WithSlewingLeader(scenario, [], ref chance),
-            6 => WithSlewingLeader(scenario, [Impair("leader", ref chance)], ref chance),
-            _ => WithSickFavorite(scenario, ref chance),
+            6 => WithFailingHandovers(WithSlewingLeader(scenario, [Impair("leader", ref chance)], ref chance)),
+            _ => WithFailingHandovers(WithSickFavorite(scenario, ref chance)),
         };
-        return WithFailingHandover(impaired);
     }
 
-    /// <summary>In two of three scenarios, loses what a leader sends as it begins to hand over. It must carry on, and try again.</summary>
-    private static Scenario WithFailingHandover(Scenario scenario)
+    /// <summary>In two of three scenarios, makes the first handovers of a sick leader fail. It must carry on, and try again.</summary>
+    /// <remarks>The loss ends early enough for another attempt within the time that <see cref="LinkRule"/> allows.</remarks>
+    private static Scenario WithFailingHandovers(Scenario scenario)
     {
         var chance = scenario.Choice("swarm failing handover");
         if (chance.Below(3) == 0)
             return scenario;
-        var links = $"{string.Join(',', scenario.Ids)} -> others";
-        var loss = Pick(ref chance, $"cut {links} for 300ms", $"drop {links} for 2s timeoutNow");
-        return Deployments.WithFaults(scenario, [$"at 10s {loss} on transferBegun"]) with
+        return Deployments.WithFaults(scenario, [$"at 10s drop leader -> others for {Pick(ref chance, 22, 26)}s timeoutNow"]) with
         {
             Network = scenario.Network with { Datagrams = true },
         };
