@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>A reason for which a run is not checked for a property, with the share of seeds that it is recorded to excuse.</summary>
 /// <param name="Explanation">What happened and what was still checked, in lines for a reader who does not know the simulator.</param>
-/// <param name="RecordedShare">The usual share of seeds, from 0 to 1.</param>
+/// <param name="RecordedShare">The average share of seeds, from 0 to 1. A short campaign can be far above it.</param>
 internal sealed record ExcuseReason(string Explanation, double RecordedShare)
 {
     public static readonly ExcuseReason LostEntry = new(BeyondSurvival("a committed write"), 0.0005);

@@ -10,7 +10,7 @@ internal readonly record struct UsefulWork(int Writes, bool IsStalled, long? Acq
 /// <summary>Measures the <see cref="UsefulWork"/> of a run. It reports no violation.</summary>
 internal sealed class UsefulWorkMeter(World world) : Checker
 {
-    /// <summary>The least memory that a tree must release between two inspections. A deleted ACL releases less without compaction.</summary>
+    /// <summary>The memory that a tree must release between two inspections. A deleted ACL releases less without compaction.</summary>
     private const int CompactedBytesMin = 64 << 10;
 
     private readonly long[] _retainedBytes = new long[world.Scenario.Servers];
