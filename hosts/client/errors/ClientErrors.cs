@@ -96,7 +96,7 @@ internal static class ClientErrors
         ErrorCode.ThrottledOp => new TooManyRequestsException(op, path,
             "this client has too many pending requests or bytes, or watches too many paths (QuorateOptions.MaxOutstandingRequests)"),
         ErrorCode.BadArguments => new(error, op, path,
-            $"{Describe(op, path)} was not sent: it is larger than the servers accept. Send less data, or raise the servers' "
+            $"{Describe(op, path)} was not sent: it seems to be larger than the servers accept. Send less data, or raise the servers' "
             + "jute.maxbuffer and QuorateOptions.MaxRequestBytes."),
         _ => Of(error, op, path),
     };

@@ -68,11 +68,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
         if (!ConnectRequest.TryRead(frame, out var request))
             return;
         _isPlain = !request.AsksForConfirmedPongs;
-        // A client that sends a password without a session id still has a session. It only asks whether this server opens new ones.
-        if (request.Session == SessionId.None && request.Password.ContainsAnyExcept((byte)0))
-            _isOpen = false;
-        else
-            _session = request.Session;
+        _session = request.Session;
     }
 
     private void Attach(ReadOnlySpan<byte> frame)

@@ -75,6 +75,19 @@ public class BoundTests
     }
 
     [Fact]
+    public void A_length_at_which_three_connections_were_lost_is_refused_only_for_a_session_timeout()
+    {
+        var client = new ScriptedClient().Attached();
+        var record = new byte[2000];
+        for (ulong ticket = 1; ticket <= 3; ticket++)
+            client.Ask(ticket, OpCode.Delete, record).Reconnect().TakeEffects();
+        client.Ask(4, OpCode.Delete, record);
+        Assert.Equal(["done 4: Delete NotExecuted BadArguments"], client.TakeEffects());
+        client.Sleep(client.Client.Timeout.TotalSeconds).Ask(5, OpCode.Delete, record);
+        Assert.Equal(RequestHeader.Length + record.Length, client.Frames[^1].Length);
+    }
+
+    [Fact]
     public void Invalid_settings_are_named()
     {
         Assert.Contains("Servers", Assert.Throws<ArgumentException>(() => new ClientSettings { Servers = 0 }.Validated()).Message,

@@ -1,92 +1,87 @@
-using Quorate.Kernel.Clients;
+using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Servers that reject a session for ever, because they have lost data that its client has seen.</summary>
+/// <summary>Servers that close a client's connections: for ever, because they have lost data that it has seen, or for a while.</summary>
 public class LostHistoryTests
 {
-    private const string NewSession = "session 0x0 zxid 0x0 timeout 0";
-    private const string OldSession = "session 0x51 zxid 0x64 timeout 10000";
+    private const string WithoutZxid = "session 0x51 zxid 0x0 timeout 10000";
+    private const string WithZxid = "session 0x51 zxid 0x64 timeout 10000";
 
-    /// <summary>Returns a client that has seen a zxid and lost its connection. The servers accept connections and close them.</summary>
-    private static ScriptedClient DisconnectedByAll(double seconds, int servers = 3)
+    /// <summary>Returns a client that has seen a zxid and lost its connection.</summary>
+    private static ScriptedClient Disconnected()
     {
-        var client = new ScriptedClient(new() { Servers = servers }).Attached();
-        client.Ask(1, OpCode.GetData).Reply(1, 100).Closed();
-        for (var until = client.Now + TimeSpan.FromSeconds(seconds); client.Now < until;)
-            Close(client);
-        client.TakeEffects();
+        var client = new ScriptedClient(new() { Servers = 3 }).Attached();
+        client.Ask(1, OpCode.GetData).Reply(1, 100).Closed().TakeEffects();
         return client;
     }
 
-    private static void UntilAskedForAnother(ScriptedClient client)
+    private static ScriptedClient Attempt(ScriptedClient client) => client.Advance(client.Client.NextDeadline - client.Now).Opened();
+
+    private static bool HasSent(ScriptedClient client, string request) =>
+        client.TakeEffects().Any(said => said.Contains(request, StringComparison.Ordinal));
+
+    /// <summary>Closes each connection in its handshake, until the client asks without its zxid. Returns how long that took.</summary>
+    private static TimeSpan CloseUntilAskedWithoutZxid(ScriptedClient client)
     {
-        for (var attempts = 0; !client.TakeEffects().Any(said => said.Contains(NewSession, StringComparison.Ordinal)); attempts++)
+        var begun = client.Now;
+        for (var attempts = 0; !HasSent(Attempt(client), WithoutZxid); attempts++)
         {
-            Assert.True(attempts < 100, "No server is asked for another session.");
-            if (attempts > 0)
-                client.Closed();
-            client.Advance(client.Client.NextDeadline - client.Now).Opened();
+            Assert.True(attempts < 100, "No server is asked without a zxid.");
+            client.Closed();
         }
+        return client.Now - begun;
     }
 
-    private static void Close(ScriptedClient client) => client.Advance(client.Client.NextDeadline - client.Now).Opened().Closed();
+    [Fact]
+    public void The_session_has_expired_when_a_server_refuses_it()
+    {
+        var client = Disconnected().Ask(2, OpCode.Create, "/waits");
+        Assert.True(CloseUntilAskedWithoutZxid(client) >= client.Client.Timeout);
+        client.Frame(static writer => ConnectResponse.WriteRefused(writer, withReadOnly: false));
+        Assert.Equal([$"close {client.Link}", "Expired", "done 2: Create NotExecuted SessionExpired"], client.TakeEffects());
+    }
 
     [Fact]
-    public void The_session_has_expired_when_a_server_opens_another_and_then_refuses_it_again()
+    public void A_server_that_has_the_session_is_asked_again_with_the_zxid_before_it_gets_a_request()
     {
-        var client = DisconnectedByAll(seconds: 9);
-        client.Ask(2, OpCode.Create, "/waits");
-        UntilAskedForAnother(client);
+        var client = Disconnected().Ask(2, OpCode.Create, "/waits");
+        CloseUntilAskedWithoutZxid(client);
         var server = client.Server;
-        client.Granted(session: 0x99);
+        client.Granted();
         Assert.Equal([$"close {client.Link}"], client.TakeEffects());
-        client.Tick().Opened();
+        Assert.True(HasSent(Attempt(client), WithZxid));
         Assert.Equal(server, client.Server);
-        Assert.Contains(client.TakeEffects(), said => said.Contains(OldSession, StringComparison.Ordinal));
-        client.Closed();
-        Assert.Equal(["Expired", "done 2: Create NotExecuted SessionExpired"], client.TakeEffects());
-    }
-
-    [Fact]
-    public void A_server_that_accepts_the_session_later_keeps_it()
-    {
-        var client = DisconnectedByAll(seconds: 9);
-        UntilAskedForAnother(client);
-        client.Granted(session: 0x99).Tick().Grant();
-        Assert.Equal(SessionState.Connected, client.Client.State);
-        Assert.Equal(ScriptedClient.SessionNumber, client.Client.Session.Value);
-    }
-
-    [Fact]
-    public void A_server_that_opens_another_session_and_then_falls_silent_does_not_end_it()
-    {
-        var client = DisconnectedByAll(seconds: 9);
-        UntilAskedForAnother(client);
-        client.Granted(session: 0x99).Tick().Opened();
-        client.Advance(client.Client.NextDeadline - client.Now);
-        Assert.Equal((LinkFault.HandshakeTimedOut, SessionState.Suspended), (client.Client.Fault, client.Client.State));
-    }
-
-    [Fact]
-    public void Within_the_session_timeout_the_client_requests_no_other_session()
-    {
-        var client = new ScriptedClient().Attached();
-        client.Ask(1, OpCode.GetData).Reply(1, 100).Closed();
-        for (var until = client.Now + TimeSpan.FromSeconds(8); client.Now < until;)
-            Close(client);
-        Assert.DoesNotContain(client.TakeEffects(), said => said.Contains(NewSession, StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public void Servers_that_open_no_other_session_do_not_end_it()
-    {
-        var client = DisconnectedByAll(seconds: 120);
-        Assert.Equal(SessionState.Suspended, client.Client.State);
-        client.Advance(client.Client.NextDeadline - client.Now).Opened();
-        if (client.TakeEffects().Any(said => said.Contains(NewSession, StringComparison.Ordinal)))
-            client.Closed().Advance(client.Client.NextDeadline - client.Now).Opened();
         client.Granted();
         Assert.Equal(SessionState.Connected, client.Client.State);
+    }
+
+    [Fact]
+    public void A_server_that_answers_once_and_then_closes_the_connection_does_not_end_the_session()
+    {
+        var client = Disconnected();
+        CloseUntilAskedWithoutZxid(client);
+        Attempt(client.Granted()).Closed();
+        Assert.Equal(SessionState.Suspended, client.Client.State);
+        Attempt(client).Granted();
+        Assert.Equal(SessionState.Connected, client.Client.State);
+    }
+
+    [Fact]
+    public void The_checks_do_not_keep_a_session_alive_at_servers_that_lack_what_it_has_seen()
+    {
+        var client = Disconnected();
+        CloseUntilAskedWithoutZxid(client);
+        client.Granted();
+        Assert.True(CloseUntilAskedWithoutZxid(client) >= 2 * client.Client.Timeout);
+    }
+
+    [Fact]
+    public void Closed_connections_never_end_the_session()
+    {
+        var client = Disconnected();
+        for (var until = client.Now + TimeSpan.FromMinutes(2); client.Now < until;)
+            Attempt(client).Closed();
+        Assert.Equal(SessionState.Suspended, client.Client.State);
     }
 }
