@@ -263,6 +263,12 @@ public sealed partial class QuorateSession
                     // The retry waits for the next connection.
                 }
         }
+        catch (SessionExpiredException) when (_failure is null)
+        {
+            // No caller has had this session. To them, it is an attempt that has failed and may be repeated.
+            throw new ConnectionLossException(
+                OpCode.CreateSession, null, $"The connection was lost, and the new session expired before it could be used.{LastFault}");
+        }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -79,7 +79,7 @@ public sealed class DistributedDoubleBarrier
         {
             await session.Remove(Own, cancellationToken).ConfigureAwait(IsSimulated);
         }
-        catch (OperationCanceledException)
+        catch
         {
             _ = session.Abandon(Own);
             throw;

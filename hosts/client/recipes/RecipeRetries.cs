@@ -6,6 +6,8 @@ namespace Quorate;
 /// </summary>
 internal static class RecipeRetries
 {
+    private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Retries until there is a reply. For reads, and for writes that are safe to repeat.</summary>
     public static async Task<T> Retry<T>(Func<ValueTask<T>> ask)
     {
@@ -64,16 +66,22 @@ internal static class RecipeRetries
     /// </summary>
     public static async Task Abandon(this QuorateSession session, string path)
     {
-        try
-        {
-            if (await Retry(() => session.ExistsAsync(path)).ConfigureAwait(IsSimulated) is { } stat
-                && stat.EphemeralOwner == session.Id)
-                await session.Remove(path, CancellationToken.None).ConfigureAwait(IsSimulated);
-        }
-        catch (Exception problem) when (problem is QuorateException or ObjectDisposedException)
-        {
-            // The session has ended, and the znode with it.
-        }
+        while (true)
+            try
+            {
+                if (await Retry(() => session.ExistsAsync(path)).ConfigureAwait(IsSimulated) is { } stat
+                    && stat.EphemeralOwner == session.Id)
+                    await session.Remove(path, CancellationToken.None).ConfigureAwait(IsSimulated);
+                return;
+            }
+            catch (TooManyRequestsException)
+            {
+                await Task.Delay(OverloadPause, session.Time).ConfigureAwait(IsSimulated);
+            }
+            catch (Exception problem) when (problem is QuorateException or ObjectDisposedException)
+            {
+                return;   // the session has ended, and the znode with it
+            }
     }
 
     /// <summary>Creates an ephemeral znode. It also succeeds if an attempt of this session with an unknown outcome has made it.</summary>

@@ -40,6 +40,9 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     /// <summary>Whether the reader wants <see cref="Resumption"/> events.</summary>
     internal bool ReportsResumption { get; set; }
 
+    /// <summary>Whether the watch has ended, and all its events have been read.</summary>
+    internal bool HasEnded => _events.Reader.Completion.IsCompleted;
+
     /// <inheritdoc/>
     public async IAsyncEnumerator<ZnodeEvent> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
