@@ -5,6 +5,7 @@ internal static class WorkloadFactory
 {
     public static IReadOnlyList<string> Workloads { get; } =
     [
+        DotnetComputer.Workload,
         "probe", RawClient.Name, Obstructor.Name, Operator.Name, .. Workload.Names, .. Workload.Special, .. LockWorkload.Names,
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,

@@ -154,6 +154,9 @@ internal sealed record Scenario
     /// <summary>Whether clients contend for locks or leadership.</summary>
     public bool HasQueues => Clients.Any(static client => LockWorkload.Of(client.Workload) is not null);
 
+    /// <summary>Whether a client runs the .NET client and its recipes.</summary>
+    public bool HasDotnetClients => Clients.Any(static client => client.Workload == DotnetComputer.Workload);
+
     /// <summary>Whether a client deletes the znodes of contenders.</summary>
     public bool HasEvictions => Clients.Any(static client => client.Workload == Evictor.Name);
 
@@ -230,7 +233,7 @@ internal sealed record Scenario
                     + $"{string.Join(", ", LockWorkload.Names)}";
         if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
             return "a restore loses writes, which the probe workload reports: choose another workload";
-        if ((CheckMigrations() ?? CheckMoves() ?? CheckAutopilot()) is { } problem)
+        if ((CheckMigrations() ?? CheckMoves() ?? CheckAutopilot() ?? CheckDotnetClients()) is { } problem)
             return problem;
         if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
             return "drift and reckoned must be from 0 to 999999ppm";
@@ -323,6 +326,20 @@ internal sealed record Scenario
         return null;
     }
 
+    private string? CheckDotnetClients()
+    {
+        if (HasDotnetClients && HasCutovers)
+            return "the checkers of the workload dotnet cannot follow a restore, an import or an export";
+        foreach (var client in Clients)
+            if (client.Workload != DotnetComputer.Workload && client.Tasks.Count > 0)
+                return $"client {client.Number} cannot have tasks, because only the workload dotnet runs them";
+            else if (client.Workload == DotnetComputer.Workload && (client.Tasks.Count == 0 || client.Witness != WitnessKind.None))
+                return $"client {client.Number} needs tasks, as in tasks=calls,lock, and cannot have a witness";
+            else if (client.RequestTimeout <= TimeSpan.Zero)
+                return $"the request timeout of client {client.Number} must be positive";
+        return null;
+    }
+
     private bool Has(params FaultKind[] kinds) => Faults.Any(fault => kinds.Contains(fault.Kind));
 
     private EnsembleMember LineOf(ServerId reader, ServerId id) =>
@@ -392,6 +409,12 @@ internal sealed record ClientPlan
     public TimeSpan ThinkTime { get; init; } = TimeSpan.FromMilliseconds(10);
 
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(8);
+
+    /// <summary>The tasks of the workload dotnet, which share its session.</summary>
+    public IReadOnlyList<DotnetTaskKind> Tasks { get; init; } = [];
+
+    /// <summary>The request timeout of the workload dotnet.</summary>
+    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether a contender also writes to the tree while it holds a lock, with guarded writes.</summary>
     public bool WritesGuarded { get; init; }

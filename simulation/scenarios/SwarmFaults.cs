@@ -20,9 +20,9 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         DrawAmongMembers();
         DrawAmongClients();
         DrawOnDisks();
-        if (scenario.HasPrograms || scenario.HasQueues)
+        if (scenario.HasPrograms || scenario.HasQueues || scenario.HasDotnetClients)
             DrawClocks("client ", AnyClient);
-        if (scenario.HasQueues)
+        if (scenario.HasQueues || scenario.HasDotnetClients)
             DrawAmongHolders();
         if (scenario.Servers > 1)
             DrawBetweenMembers();
@@ -139,7 +139,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     private void DrawAmongHolders()
     {
         var contenders = scenario.Clients.Where(static client =>
-            LockWorkload.Of(client.Workload) is not null || client.Workload == Registrant.Name).ToList();
+            LockWorkload.Of(client.Workload) is not null || client.Workload is Registrant.Name or DotnetComputer.Workload).ToList();
         var session = contenders.Max(static client => client.SessionTimeout);
         DrawKind(Faults.Pauses, "holder pause", (at, ref chance) =>
             Add(For(About(session, ref chance), at, FaultKind.Pause, FaultTarget.Holder)));

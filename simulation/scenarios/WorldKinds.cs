@@ -23,6 +23,8 @@ internal static class WorldKinds
             "Clones with their own server lines form a cluster, and must never dial the original."),
 
         // Operations and applications
+        new("dotnet", Weight: 200, DotnetWorld.Draw,
+            "Programs use the .NET client and all its recipes under ordinary faults, and must be told the truth.", AddsFaults: false),
         new("autopilot", Weight: 50, AutopilotWorld.Draw,
             "The autopilot changes the membership while member lists differ and disks are lost or return.", AddsFaults: false),
         new("takeover", Weight: 16, Migrations.DrawTakeover,

@@ -752,6 +752,21 @@ internal enum Bug
     [Planted("The budget of clients", 1, "A read that has waited for memory is not admitted when its turn comes.")]
     WaitingReadNeverResumed,
 
+    [Planted("The .NET client", 3, "A contender takes the previous znode of its own session for its only predecessor, across others.")]
+    LocalQueueSkipsStranger,
+
+    [Planted("The .NET client", 3, "A write that times out after it was sent is reported as not executed.")]
+    TimedOutWriteNotExecuted,
+
+    [Planted("The .NET client", 3, "A client takes a connection that is closed after a session timeout for the end of its session.")]
+    OutageEndsSession,
+
+    [Planted("The .NET client", 3, "A client delivers no events to its recursive watches.")]
+    RecursiveEventsDropped,
+
+    [Planted("The .NET client", 3, "A registration does not repeat an update whose outcome is unknown.")]
+    LostUpdateNotRetried,
+
     [Planted("Late hosts", 3, "A pass through the waiting inputs ends before each connection has had its turn.")]
     PassSkipsTurns,
 

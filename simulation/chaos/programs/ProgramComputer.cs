@@ -7,7 +7,7 @@ namespace Quorate.Simulation.Programs;
 /// A computer that runs user code with the real client. While it is paused no code runs, and timers are late. After a crash the code is
 /// discarded, its connections end, and its programs start again.
 /// </summary>
-internal sealed class ProgramComputer(
+internal class ProgramComputer(
     World world, string name, int node, int number, DriftingClock clock, WorldThread stage, IReadOnlyList<Func<Task>> programs)
     : ClientComputer(world, name, node, clock)
 {
@@ -72,6 +72,9 @@ internal sealed class ProgramComputer(
     public override MemberComputer? Server => _links.Count > 0 ? _links.Values.Last().Member : null;
 
     public override bool IsFinished => Running is null || Running.Roots.TrueForAll(static root => root.IsCompleted);
+
+    /// <summary>The programs that each process runs.</summary>
+    protected virtual IReadOnlyList<Func<Task>> Programs => programs;
 
     protected override bool HasWork => base.HasWork || Running is { HasWork: true };
 
@@ -234,7 +237,7 @@ internal sealed class ProgramComputer(
         if (_startedProcess != ProcessNumber)
         {
             _startedProcess = ProcessNumber;
-            foreach (var program in programs)
+            foreach (var program in Programs)
                 _ = RunProgram(life, program);
         }
         var wasPaused = PausedUntil > _lastTurn && PausedUntil <= World.Now;

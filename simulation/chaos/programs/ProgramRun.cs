@@ -91,7 +91,7 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
         public int Setting { get; private set; }
 
         /// <summary>Whether Quorate's client has set it. The client and the program share one time provider.</summary>
-        public bool IsOfClient => callback.Method.Module == typeof(QuorateSession).Module;
+        public bool IsOfClient => callback.Target?.GetType().Assembly == typeof(QuorateSession).Assembly;
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {

@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Histories;
 /// </remarks>
 internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
 {
-    private readonly HistoryChecker[] _checkers = [.. checkers];
+    private readonly List<HistoryChecker> _checkers = [.. checkers];
     private readonly List<Operation> _operations = [];
     private readonly List<ObservedEvent> _watches = [];
     private readonly List<ObservedSession> _sessions = [];
@@ -26,6 +26,9 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
 
     /// <summary>All session changes that clients noticed.</summary>
     public IReadOnlyList<ObservedSession> Sessions => _sessions;
+
+    /// <summary>Adds checkers that only some worlds have.</summary>
+    public void Add(IEnumerable<HistoryChecker> further) => _checkers.AddRange(further);
 
     /// <summary>Records a new operation of a client.</summary>
     public Operation Call(TrueTime now, int client, Request request)

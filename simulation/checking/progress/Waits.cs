@@ -21,6 +21,8 @@ internal static class Waits
     /// <summary>Returns what a client that has not finished is waiting for.</summary>
     public static Wait Of(ClientComputer client, int number, World world)
     {
+        if (client is DotnetComputer { Awaited: { } awaited })
+            return awaited;   // it has several tasks, which the wire does not tell apart
         var history = world.HistoryCheckers.History;
         var requests = history.Operations.Where(it => it.Client == number && it.Request.Op != OpCode.Ping).ToList();
         if (requests.Find(static it => it.Outcome == OperationOutcome.Open) is { } open)

@@ -43,6 +43,24 @@ internal static class Reductions
             .Select(fleet => WithClients(scenario, client => client == fleet ? client with { Count = client.Count / 2 } : client)),
     ];
 
+    /// <summary>Removes a kind of task from all programs that have others, or a single task from one program.</summary>
+    public static List<Scenario> FewerTasks(Scenario scenario)
+    {
+        var candidates = new List<Scenario>();
+        foreach (var kind in Enum.GetValues<DotnetTaskKind>())
+            if (scenario.Clients.Any(client => HasOthers(client, kind)))
+                candidates.AddRange(Reseeded(WithClients(scenario, client =>
+                    HasOthers(client, kind) ? client with { Tasks = [.. client.Tasks.Where(task => task != kind)] } : client)));
+        foreach (var program in scenario.Clients.Where(static client => client.Tasks.Count > 1))
+            foreach (var gone in Enumerable.Range(0, program.Tasks.Count).Reverse())
+                candidates.Add(WithClients(scenario, client =>
+                    client == program ? client with { Tasks = [.. client.Tasks.Where((_, position) => position != gone)] } : client));
+        return candidates;
+
+        static bool HasOthers(ClientPlan client, DotnetTaskKind kind) =>
+            client.Tasks.Contains(kind) && client.Tasks.Any(task => task != kind);
+    }
+
     /// <summary>
     /// Reduces the number of members and removes observers. The core keeps its remaining members, and the lowest ids complete the majority.
     /// </summary>

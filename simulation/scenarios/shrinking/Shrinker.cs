@@ -45,6 +45,7 @@ internal sealed class Shrinker(
     private void ReduceWorld()
     {
         Step("clients", () => Repeat(Reductions.FewerClients));
+        Step("tasks", () => Repeat(Reductions.FewerTasks));
         Step("members", () => Repeat(Reductions.FewerMembers));
         Step("operations", DropOperations);
         Step("settings", () => TakeAll(Reductions.WithDefaults));

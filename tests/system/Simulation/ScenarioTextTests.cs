@@ -102,7 +102,8 @@ public class ScenarioTextTests
         Assert.Equal(scenario.Links, parsed.Links);
         Assert.Equal(scenario.Core, parsed.Core);
         Assert.Equal(scenario.Priorities, parsed.Priorities);
-        Assert.Equal(scenario.Clients, parsed.Clients, static (one, other) => one with { Script = other.Script } == other
+        Assert.Equal(scenario.Clients, parsed.Clients, static (one, other) =>
+            one with { Script = other.Script, Tasks = other.Tasks } == other && one.Tasks.SequenceEqual(other.Tasks)
             && one.Script.Select(static request => request.Text).SequenceEqual(other.Script.Select(static request => request.Text)));
         Assert.Null(scenario.Check());
     }, iter: 100);

@@ -1,0 +1,63 @@
+using Quorate.Simulation.Programs;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>
+/// The computer of a client that runs the .NET client and its recipes through their public API, in the way of the chaos kit. Its process
+/// has one connection at a time, which several tasks share.
+/// </summary>
+internal sealed class DotnetComputer(World world, ClientPlan plan, int node, DriftingClock clock)
+    : ProgramComputer(world, $"client {plan.Number}", node, plan.Number, clock, new(), [])
+{
+    /// <summary>The name of the workload.</summary>
+    public const string Workload = "dotnet";
+
+    private DotnetProgram? _program;
+
+    public ClientPlan Plan => plan;
+
+    /// <summary>Whether the storm has ended. Each task then does one more round, without giving up, and rests.</summary>
+    public bool IsFinishing { get; private set; }
+
+    /// <inheritdoc cref="DotnetProgram.Awaited"/>
+    public Wait? Awaited => _program?.Awaited;
+
+    public override bool IsFinished => Awaited is null;
+
+    protected override IReadOnlyList<Func<Task>> Programs => [Run];
+
+    public override void Finish() => IsFinishing = true;
+
+    public override void ResumeWork()
+    {
+        IsFinishing = false;
+        Running?.Post(_ => _program!.Wake(), null);
+    }
+
+    protected override void Unload()
+    {
+        base.Unload();
+        _program = null;
+    }
+
+    protected override TimeSpan Process(in ClockReading now)
+    {
+        WorldThread.Id = Environment.CurrentManagedThreadId;
+        var busy = base.Process(now);
+        if (WorldThread.Escape is { } escape)
+            World.Checkers.Report("Determinism", escape.Describe());
+        _program?.Check(isIdle: !Running!.HasWork && NextDeadline > now.Instant);
+        // The time of a batch describes the members, and may be a good part of a heartbeat interval.
+        return busy - World.Scenario.BatchTime + World.Scenario.InputTime;
+    }
+
+    private async Task Run()
+    {
+        World.LockHistory.ProgramStarted(Name);
+        while (true)
+        {
+            _program = new(this);
+            await _program.Run();
+        }
+    }
+}

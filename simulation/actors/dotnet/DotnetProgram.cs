@@ -1,0 +1,166 @@
+using System.Diagnostics.CodeAnalysis;
+using Quorate.Simulation.Programs;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>
+/// A <see cref="QuorateConnection"/> and the tasks that share it. Some programs dispose of the connection in the middle of their work.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Run disposes of the connection, unless the computer crashes or the world ends.")]
+internal sealed class DotnetProgram
+{
+    /// <summary>A limit of queued events that a transaction can exceed.</summary>
+    private const int FewEvents = 2;
+
+    /// <summary>Longer than the pause of a recipe that has reached a limit of its client, by the slowest clock.</summary>
+    private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(300);
+
+    private readonly List<DotnetTask> _tasks;
+    private readonly List<QuorateSession> _sessions = [];
+    private readonly TimeSpan? _lifetime;
+    private readonly bool _hasChroot;
+    private TaskCompletionSource _wake = new();
+    private SessionState _lastEvent;
+    private Zxid? _checkedAt;
+
+    public DotnetProgram(DotnetComputer computer)
+    {
+        Computer = computer;
+        var scenario = computer.World.Scenario;
+        var random = new SeededRandom(computer.Draw());
+        _hasChroot = random.Below(3) == 0;
+        _lifetime = random.Below(3) == 0 ? random.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(8)) : null;
+        HasFewEvents = random.Below(6) == 0;
+        // The programs of a world must be able to read each other's znodes.
+        var isPrivate = scenario.Choice("dotnet credential").Below(3) == 0;
+        DefaultAcl = isPrivate ? AclRule.Creator : AclRule.Open;
+        var options = new QuorateOptions
+        {
+            ConnectionString = ProgramTransport.ConnectionString(scenario.Servers) + (_hasChroot ? ApiPaths.Root : ""),
+            CreateChroot = true,
+            Credential = isPrivate ? "dotnet:secret" : null,
+            DefaultAcl = DefaultAcl,
+            SessionTimeout = Plan.SessionTimeout,
+            ConnectTimeout = 2 * Plan.SessionTimeout,
+            RequestTimeout = Plan.RequestTimeout,
+            ClockDrift = scenario.AssumedDrift,
+            MaxOutstandingRequests = Plan.MaxOutstandingRequests,
+            ServicesRoot = Local(ApiPaths.Services),
+            CallbackFailed = problem => computer.Fail(problem),
+            Transport = new ProgramTransport(computer, computer.Running!),
+            Seed = random.Next(),
+        };
+        Connection = new(HasFewEvents ? options with { MaxQueuedEvents = FewEvents } : options);
+        Connection.StateChanged += StateChanged;
+        _tasks = [.. Plan.Tasks.Index().Select(task => DotnetTasks.Create(task.Item, this, task.Index + 1))];
+    }
+
+    public DotnetComputer Computer { get; }
+
+    public ClientPlan Plan => Computer.Plan;
+
+    public ApiCheckers Checkers => Computer.World.ApiCheckers!;
+
+    public QuorateConnection Connection { get; }
+
+    public IReadOnlyList<AclRule> DefaultAcl { get; }
+
+    /// <summary>Whether the queue of a watch may overflow.</summary>
+    public bool HasFewEvents { get; }
+
+    /// <summary>Whether the program has begun to dispose of its connection.</summary>
+    public bool IsClosing { get; private set; }
+
+    /// <summary>Whether a session of the connection has ended in the log.</summary>
+    public bool HasLostSession => _sessions.Exists(session => !Checkers.Sessions.IsOpen(session.Id));
+
+    /// <summary>The newest zxid in a reply to the current session.</summary>
+    public Zxid Seen => Connection.Current is { } session ? Checkers.Sessions.Find(session.Id)!.Seen : Zxid.Zero;
+
+    /// <summary>What the program waits for. It is null once all tasks rest, and their views of the final tree have been checked.</summary>
+    public Wait? Awaited
+    {
+        get
+        {
+            if (_tasks.Select(static task => task.Awaited).OfType<Wait>().MinBy(static wait => wait.Since.Ticks) is { } oldest)
+                return oldest;
+            if (_checkedAt >= Checkers.Sessions.LastChange)
+                return null;
+            var what = IsClosing ? "the disposal of its connection" : "a session that has seen the last change, and has nothing in flight";
+            return new($"{Computer.Name} waits for {what}", Computer.World.LastFault);
+        }
+    }
+
+    /// <summary>Whether the tasks may reach a limit of the client.</summary>
+    public bool MayOverload => HasFewEvents || Plan.MaxOutstandingRequests < new QuorateOptions().MaxOutstandingRequests;
+
+    /// <summary>Removes the chroot from a path of the servers.</summary>
+    public string Local(string path) => _hasChroot ? path[ApiPaths.Root.Length..] : path;
+
+    /// <summary>Adds the chroot to a path of the program.</summary>
+    public string Absolute(string path) => _hasChroot ? ApiPaths.Root + path.TrimEnd('/') : path;
+
+    public bool IsOwn(SessionId id) => _sessions.Exists(session => session.Id == id);
+
+    /// <summary>Returns a task that completes when a resting task has to look at the program again.</summary>
+    public Task Woken() => IsClosing ? Task.CompletedTask : _wake.Task;
+
+    public void Wake() => Interlocked.Exchange(ref _wake, new()).SetResult();
+
+    /// <summary>Runs the tasks. Completes when the connection is disposed of and all tasks have ended.</summary>
+    public async Task Run()
+    {
+        var tasks = Task.WhenAll(_tasks.ConvertAll(static task => task.Run()));
+        await Task.Delay(_lifetime ?? Timeout.InfiniteTimeSpan, Computer.Time);
+        while (Computer.IsFinishing)
+            await Woken();
+        IsClosing = true;
+        Wake();
+        await Connection.DisposeAsync();
+        await tasks;
+    }
+
+    /// <summary>Compares what the API shows with the truth, after a turn of the process.</summary>
+    /// <param name="isIdle">Whether all continuations and due timers have run, so that the program has been told all there is.</param>
+    public void Check(bool isIdle)
+    {
+        _checkedAt = null;
+        if (Connection.Current is not { } session)
+            return;
+        Checkers.Sessions.CheckState(session, IsClosing);
+        var wire = Checkers.Sessions.Find(session.Id)!;
+        if (session.State == SessionState.Connected)
+            Computer.World.HistoryCheckers.Fence.Relies(
+                session.Id, session.FenceAt - session.Now, Computer.Clock, Computer.World.Scenario.AssumedDrift);
+        if (!isIdle)
+            return;
+        Checkers.Sessions.CheckNotifications(session, _lastEvent);
+        Checkers.Events.CheckWatches(session);
+        foreach (var task in _tasks)
+            task.CheckIdle();
+        if (session.State != SessionState.Connected || !IsSettled(wire))
+            return;
+        foreach (var task in _tasks)
+            task.CheckSettled(session.Id, wire.Seen);
+        Checkers.Leases.CheckOrphans(Plan.Number, session.Id, _tasks.Count(static task => task.MayOwnEphemeral));
+        _checkedAt = wire.Seen;
+    }
+
+    /// <summary>
+    /// Returns whether the recipes of a connected session have nothing more to do. Each event precedes the replies that show its change,
+    /// so their views must then be those of the last reply.
+    /// </summary>
+    private bool IsSettled(WireSession wire)
+    {
+        if (IsClosing || wire.Outstanding > 0 || wire.Seen == Zxid.Zero)
+            return false;
+        return !MayOverload || Computer.World.Now - TrueTime.Later(wire.ActiveAt, Computer.PausedUntil) > OverloadPause;
+    }
+
+    private void StateChanged(SessionState state)
+    {
+        _lastEvent = state;
+        if (!_sessions.Contains(Connection.Current!))
+            _sessions.Add(Connection.Current!);
+    }
+}

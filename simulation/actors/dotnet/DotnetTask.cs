@@ -1,0 +1,215 @@
+namespace Quorate.Simulation.Actors;
+
+/// <summary>How a call has ended: with a value, or with an exception that has been checked.</summary>
+internal readonly record struct CallResult<T>(T Value, Exception? Problem)
+{
+    public bool IsOk => Problem is null;
+}
+
+/// <summary>A task of a program that uses the .NET client. It works in rounds, and hands all that it is told to the checkers.</summary>
+/// <remarks>
+/// Its code must stay on the thread of the world: no Task.Run, no ConfigureAwait(false), and only the computer's clock. Its paths are those
+/// of the servers, and lose the chroot only in the calls.
+/// </remarks>
+internal abstract class DotnetTask(DotnetProgram program)
+{
+    private static readonly TimeSpan ShortestDelay = TimeSpan.FromMilliseconds(1);
+
+    private readonly List<ApiCall> _calls = [];
+    private bool _isResting;
+
+    /// <summary>What the task waits for; null if it has done its last round.</summary>
+    public Wait? Awaited => _calls switch
+    {
+        _ when _isResting => null,
+        [var oldest, ..] => new($"client {Client} waits for its call '{oldest.Name}'", oldest.At),
+        _ => new($"client {Client} has not finished its last round", World.Now),
+    };
+
+    /// <summary>Whether a recipe of the task may have an ephemeral znode now.</summary>
+    public bool MayOwnEphemeral { get; protected set; }
+
+    protected DotnetProgram Program => program;
+
+    protected QuorateConnection Connection => program.Connection;
+
+    protected ApiCheckers Checkers => program.Checkers;
+
+    protected World World => program.Computer.World;
+
+    protected int Client => program.Plan.Number;
+
+    protected SeededRandom Random { get; } = new(program.Computer.Draw());
+
+    /// <summary>The time of the computer's own clock.</summary>
+    protected Instant Now => program.Computer.Now.Instant;
+
+    protected bool IsFinishing => program.Computer.IsFinishing;
+
+    /// <summary>Runs rounds until the program disposes of its connection.</summary>
+    public async Task Run()
+    {
+        try
+        {
+            // A recipe would make the root a container, and the servers could then delete the chroot of another program.
+            while (!program.IsClosing && !await EnsureExists(ApiPaths.Data))
+                await Think();
+            for (var round = 0; !program.IsClosing; round++)
+            {
+                var isLast = IsFinishing || round >= program.Plan.Operations;
+                if (round < program.Plan.Operations)
+                    await Round();
+                await (isLast ? Rest() : Think());
+            }
+            await Close();
+        }
+        catch (Exception problem)
+        {
+            program.Computer.Fail(problem);
+        }
+    }
+
+    /// <summary>Checks what the task has been told, when its program has nothing left to run.</summary>
+    public virtual void CheckIdle() { }
+
+    /// <summary>Checks the task's view of the tree, when its session also has nothing in flight and has seen a zxid.</summary>
+    public virtual void CheckSettled(SessionId session, Zxid seen) { }
+
+    protected abstract Task Round();
+
+    /// <summary>Disposes of what the task keeps between its rounds.</summary>
+    protected virtual Task Close() => Task.CompletedTask;
+
+    protected bool OneIn(int count) => Random.Below((ulong)count) == 0;
+
+    protected T Any<T>(params ReadOnlySpan<T> values) => values[(int)Random.Below((ulong)values.Length)];
+
+    protected string Local(string path) => program.Local(path);
+
+    protected Task Think() => Task.Delay(Random.Between(ShortestDelay, 2 * program.Plan.ThinkTime), program.Computer.Time);
+
+    /// <summary>Returns a time of any magnitude between a round trip and a session timeout.</summary>
+    protected TimeSpan AnyTime() =>
+        Random.Between(TimeSpan.Zero, Any(2 * ShortestDelay, 40 * ShortestDelay, 400 * ShortestDelay, program.Plan.SessionTimeout));
+
+    /// <summary>Returns when to cancel a call; null for most calls, and for all after the storm.</summary>
+    protected TimeSpan? Patience() => !IsFinishing && OneIn(5) ? AnyTime() : null;
+
+    /// <summary>Returns how long to follow a stream of changes.</summary>
+    protected TimeSpan AWhile() => Random.Between(ShortestDelay, 8 * program.Plan.ThinkTime);
+
+    /// <summary>Returns a text that no other call writes.</summary>
+    protected string NewText() => $"{Checkers.Results.NextNumber()} of client {Client}";
+
+    /// <summary>Describes a call of a recipe that begins now.</summary>
+    protected ApiCall NewCall(string name) => new(
+        Client, name, World.Now, World.HistoryCheckers.History.Operations.Count, program.Seen, World.HistoryCheckers.CommittedHistory.Zxid);
+
+    /// <summary>Describes a call of a recipe that has a lasting effect, and begins now.</summary>
+    protected ApiCall NewWrite(string name) => NewCall(name) with { IsCounted = true, MayBeUnknown = true };
+
+    /// <summary>Describes a call that sends one request, and begins now.</summary>
+    protected ApiCall NewCall(Request request) =>
+        NewCall(ApiResults.NameOf(request)) with { Request = request, IsCounted = request.IsWrite, MayBeUnknown = request.IsWrite };
+
+    /// <summary>Makes a call, and checks its exception if it has one.</summary>
+    /// <param name="call">The description of the call.</param>
+    /// <param name="patience">When to cancel it; null for never.</param>
+    /// <param name="make">Calls the API.</param>
+    protected async Task<CallResult<T>> Call<T>(ApiCall call, TimeSpan? patience, Func<CancellationToken, ValueTask<T>> make)
+    {
+        using var impatience = patience is { } delay ? new CancellationTokenSource(delay, program.Computer.Time) : null;
+        var token = impatience?.Token ?? CancellationToken.None;
+        _calls.Add(call);
+        Checkers.Results.Begin(call);
+        try
+        {
+            return new(await make(token), null);
+        }
+        catch (Exception problem) when (HasCause(problem, token))
+        {
+            Checkers.Results.Failed(call, problem, program.Absolute);
+            return new(default!, problem);
+        }
+        finally
+        {
+            _calls.Remove(call);
+        }
+    }
+
+    /// <summary>Makes a call without a result. Returns its exception, or null.</summary>
+    protected async Task<Exception?> Do(ApiCall call, TimeSpan? patience, Func<CancellationToken, ValueTask> make) =>
+        (await Call(call, patience, token => WithResult(make(token)))).Problem;
+
+    /// <summary>Makes a call that sends one request, and compares its result with the reply.</summary>
+    /// <param name="call">The description of the call.</param>
+    /// <param name="patience">When to cancel it; null for never.</param>
+    /// <param name="make">Calls the API.</param>
+    /// <param name="asAnswer">Converts the result to the form of a reply.</param>
+    protected async Task<CallResult<T>> Send<T>(
+        ApiCall call, TimeSpan? patience, Func<CancellationToken, ValueTask<T>> make, Func<T, Answer> asAnswer)
+    {
+        var begun = Now;
+        var result = await Call(call, patience, make);
+        if (result.IsOk)
+            Checkers.Results.Answered(call, asAnswer(result.Value));
+        // A removal of watches waits for its reply, and a call on a closing session for the end of that session.
+        var hasTimeout = call.Request!.Op != OpCode.RemoveWatches && !program.IsClosing;
+        if (hasTimeout && program.Computer.PausedUntil <= call.At)
+            Checkers.Results.CheckDuration(call, Now - begun, program.Plan.RequestTimeout);
+        return result;
+    }
+
+    /// <summary>Sends a request, and sometimes cancels it.</summary>
+    protected Task<CallResult<T>> Send<T>(Request request, Func<CancellationToken, ValueTask<T>> make, Func<T, Answer> asAnswer) =>
+        Send(NewCall(request), Patience(), make, asAnswer);
+
+    /// <summary>Commits a transaction that has the given operations, and sometimes cancels it.</summary>
+    protected Task Commit(QuorateTransaction transaction, params IReadOnlyList<Request> parts) =>
+        Send(new Request.Multi(parts), transaction.CommitAsync, results => ApiResults.AnswerOf(results, program.Absolute));
+
+    /// <summary>Returns the current session, or null if the attempt to open one has failed.</summary>
+    protected async Task<QuorateSession?> GetSession() =>
+        (await Call(NewCall("get a session"), Patience(), Connection.GetSessionAsync)).Value;
+
+    /// <summary>Creates a persistent znode unless it exists. Returns whether the call has succeeded.</summary>
+    protected async Task<bool> EnsureExists(string path)
+    {
+        var call = NewCall($"ensure that {path} exists") with { MayBeUnknown = true };
+        if (await Do(call, patience: null, token => Connection.EnsureExistsAsync(Local(path), token)) is not null)
+            return false;
+        Checkers.Results.Existed(call, path, exists: true);
+        return true;
+    }
+
+    protected static Answer Ok { get; } = new(ErrorCode.Ok, default);
+
+    protected static Answer AnswerOf(Stat? stat) => stat is null ? new(ErrorCode.NoNode, default) : Ok with { Stat = stat };
+
+    protected static Answer AnswerOf(ZnodeData read) => Ok with { Data = read.Data, Stat = read.Stat };
+
+    protected static Answer AnswerOf(ZnodeChildren read) => Ok with { Names = read.Names, Stat = read.Stat };
+
+    protected static async ValueTask<bool> WithResult(ValueTask call)
+    {
+        await call;
+        return true;
+    }
+
+    /// <summary>Returns whether the program or a fault can have caused an exception. Any other fails the run.</summary>
+    private bool HasCause(Exception problem, CancellationToken token) => problem switch
+    {
+        OperationCanceledException => token.IsCancellationRequested,
+        ObjectDisposedException => program.IsClosing,
+        SessionExpiredException => program.IsClosing || program.HasLostSession,
+        TooManyRequestsException => program.MayOverload,
+        _ => problem is QuorateException,
+    };
+
+    private async Task Rest()
+    {
+        _isResting = true;
+        await program.Woken();
+        _isResting = false;
+    }
+}

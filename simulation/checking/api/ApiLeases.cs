@@ -1,0 +1,115 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of the leases that the .NET client grants. A lease has a znode of its session, whose creation is its token, and no earlier
+/// znode in the queue excludes it. Its cancellation token fires when it ends, and it ends only for a true reason. An observer is told of
+/// the first candidate in the queue.
+/// </summary>
+/// <remarks>
+/// The data of a contender's znode is its <see cref="LockSharing"/>. <see cref="LockHistory"/> compares the holders in time.
+/// </remarks>
+internal sealed class ApiLeases : ApiChecker
+{
+    private readonly HashSet<string> _evicted = [];
+
+    public ApiLeases(World world)
+        : base(world)
+    {
+        foreach (var queue in (string[])[ApiPaths.Lock, ApiPaths.ReadWriteLock, ApiPaths.Election])
+            world.HistoryCheckers.Guarded.Watch(ApiPaths.GuardedBy(queue), isOrdered: true);
+    }
+
+    /// <summary>Records that a program is about to delete a znode that is not its own.</summary>
+    public void Evicting(string znode)
+    {
+        _evicted.Add(znode);
+        World.LockHistory.Evicting(znode);
+    }
+
+    /// <summary>Checks a lease that a call has returned. It may have ended on the way.</summary>
+    public void Acquired(HeldLock held, SessionId session)
+    {
+        if (Model.Find(held.Znode, held.Token) is not { } own || own.Czxid != held.Token || own.Owner != session)
+            Report($"{held} has a lease, but session {session} has not created {held.Znode} at that zxid.");
+        // The znodes ahead can only get fewer, so those that exist now have existed when the lease was granted.
+        var ahead = ChildrenOf(held.Queue, Model.Zxid).Where(it => it.Znode.Czxid < held.Token && Excludes(it.Znode, held)).ToList();
+        if (ahead.Count >= held.Places)
+            Report($"{held} has a lease, although it is behind {string.Join(" and ", ahead.Select(static other => other.Path))}.");
+    }
+
+    /// <summary>Checks a call that has given up waiting, by the program's clock.</summary>
+    public void TimedOut(ApiCall call, TimeSpan duration, TimeSpan? timeout)
+    {
+        if (timeout is null || duration < timeout)
+            Report($"{call} gave up after {ScenarioValueText.Span(duration)}, before its timeout.");
+    }
+
+    /// <summary>Checks a lease, when its program has nothing left to run.</summary>
+    /// <param name="held">The lock.</param>
+    /// <param name="lease">The lease.</param>
+    /// <param name="seen">The newest zxid in a reply to its session.</param>
+    /// <param name="isClosing">Whether the program has begun to dispose of its connection.</param>
+    public void Check(HeldLock held, Lease lease, Zxid seen, bool isClosing)
+    {
+        var session = lease.Handle.Client;
+        var exists = Model.Find(held.Znode, Model.Zxid) is not null;
+        if (lease.MayAct)
+        {
+            World.LockHistory.Exclusion.CheckOverlaps();
+            World.LockHistory.Revocation.Acts(held, seen, session.SessionTimeout, World.Now);
+            if (!exists && !_evicted.Contains(held.Znode) && World.Scenario.IsWithinBound)
+                Report($"{held} may act, although its session or its client has deleted {held.Znode}.");
+        }
+        else if (!lease.CancellationToken.IsCancellationRequested)
+            Report($"{held} may no longer act, but its cancellation token has not fired.");
+        else if (lease.EndReason == LeaseEndReason.Deleted && exists)
+            Report($"{held} is told that {held.Znode} was deleted, but it exists.");
+        else if (lease.EndReason == LeaseEndReason.SessionOver && exists && !isClosing)
+            Report($"{held} is told that its session is over, but {held.Znode} exists.");
+    }
+
+    /// <summary>Checks a lease that its program has begun to dispose of.</summary>
+    public void Released(HeldLock held, Lease lease)
+    {
+        if (lease.MayAct || !lease.CancellationToken.IsCancellationRequested)
+            Report($"{held} was released, but is not told to stop.");
+    }
+
+    /// <summary>Checks the leader that a majority has confirmed during a call.</summary>
+    public void Confirmed(ApiCall call, Zxid? token)
+    {
+        if (FirstState(call.Committed, at => LeaderAt(at) == token) is null)
+            Report($"{call} reported the leader {token?.ToString() ?? "none"}, but no state from zxid {call.Committed} on agrees.");
+    }
+
+    /// <summary>Checks the confirmed leader of an observer whose session has nothing in flight, and has seen a zxid.</summary>
+    public void CheckObserver(ApiCall call, Zxid? token, Zxid seen)
+    {
+        if (LeaderAt(seen) != token)
+            Report($"{call} still shows the leader {token?.ToString() ?? "none"} at zxid {seen}, where the queue has another.");
+    }
+
+    /// <summary>Checks that the recipes of a session with nothing in flight have left no znode behind.</summary>
+    /// <param name="client">The number of the client.</param>
+    /// <param name="session">The session.</param>
+    /// <param name="inUse">The number of recipes that may have an ephemeral znode.</param>
+    public void CheckOrphans(int client, SessionId session, int inUse)
+    {
+        var ephemerals = Model.FindSession(session, Model.Zxid)?.Ephemerals ?? Znode.NoNames;
+        var owned = ephemerals.Where(static path => !ApiPaths.IsWithin(path, ApiPaths.Data)).ToList();
+        if (owned.Count > inUse)
+            Report($"Client {client} uses {inUse} recipes, but session {session} keeps {string.Join(", ", owned)}.");
+    }
+
+    internal override void EntryCommitted(CommittedEntry entry)
+    {
+        if (entry.Request is Request.Multi { Parts: [Request.Delete delete] } && _evicted.Contains(delete.Path) && HasChangedTree(entry))
+            World.LockHistory.Revocation.Evicted(delete.Path, entry.Zxid);
+    }
+
+    private static bool Excludes(Znode other, HeldLock held) =>
+        held.Sharing != LockSharing.Shared || other.Data is not [(byte)LockSharing.Shared];
+
+    private Zxid? LeaderAt(Zxid at) =>
+        ChildrenOf(ApiPaths.Election, at).Select(static it => (Zxid?)it.Znode.Czxid).MinBy(static czxid => czxid!.Value.Value);
+}

@@ -1,0 +1,92 @@
+namespace Quorate.Simulation.Checking;
+
+// Counters, queues and barriers. Their writes are counted under the name of what they do, since the program does not know their requests.
+internal sealed partial class ApiResults
+{
+    public const string Dequeue = "dequeue", Raise = "raise the barrier", Lift = "lift the barrier";
+
+    /// <summary>The items that a client has deleted, and not yet returned to its program.</summary>
+    private readonly HashSet<(int Client, string Item)> _taken = [];
+
+    public static string Add(long difference) => $"add {difference} to the counter";
+
+    public static string Enqueue(string item) => $"enqueue '{item}'";
+
+    /// <summary>Checks that the counter had a value during a call.</summary>
+    public void CounterWas(ApiCall call, long value) => Require(call, $"the counter was {value}", at => CounterAt(at) == value);
+
+    /// <summary>Checks that the counter had another value during a call.</summary>
+    public void CounterWasNot(ApiCall call, long value) => Require(call, $"the counter was not {value}", at => CounterAt(at) != value);
+
+    /// <summary>Checks that the queue had a number of items during a call.</summary>
+    public void QueueHad(ApiCall call, int items) =>
+        Require(call, $"the queue had {items} items", at => ChildrenOf(ApiPaths.QueueItems, at).Count() == items);
+
+    /// <summary>Checks a call that has found no item. It may have missed those that were added after its call.</summary>
+    public void FoundNoItem(ApiCall call)
+    {
+        if (ChildrenOf(ApiPaths.QueueItems, Model.Zxid).Any(item => item.Znode.Czxid <= call.Seen))
+            Report($"{call} found no item, although one has been in the queue all the time.");
+    }
+
+    /// <summary>Checks an item that a call has returned.</summary>
+    public void Dequeued(ApiCall call, byte[] item)
+    {
+        if (!_taken.Remove((call.Client, Text(item))))
+            Report($"{call} returned '{Text(item)}', which the client has not deleted, or has returned before.");
+    }
+
+    /// <summary>Checks that a znode existed during a call, or that it did not.</summary>
+    public void Existed(ApiCall call, string path, bool exists) =>
+        Require(call, $"{path} {(exists ? "existed" : "did not exist")}", at => Model.Find(path, at) is not null == exists);
+
+    /// <summary>Checks a party that has entered a double barrier.</summary>
+    public void Entered(ApiCall call, string party, int participants)
+    {
+        Require(call, $"{participants} parties had entered", at => Parties(at).Contains(party) && Parties(at).Count() >= participants);
+        Require(call, "its round had begun", at => Parties(at).Contains(party) && RoundAt(at) is not null);
+    }
+
+    /// <summary>Checks a party that has left a double barrier.</summary>
+    /// <param name="call">The call that left.</param>
+    /// <param name="party">The name of the party.</param>
+    public void Left(ApiCall call, string party)
+    {
+        var round = RoundAt(call.Seen);
+        Require(call, "its round was over", at => !Parties(at).Contains(party) && (round is null || RoundAt(at) != round));
+    }
+
+    private void Require(ApiCall call, string claim, Func<Zxid, bool> holds)
+    {
+        if (FirstState(call.Seen, holds) is null)
+            Report($"{call} reported that {claim}, but no state from zxid {call.Seen} on agrees.");
+    }
+
+    private long CounterAt(Zxid at) =>
+        Model.Find(ApiPaths.Counter, at) is { } counter ? long.Parse(counter.Data, CultureInfo.InvariantCulture) : 0;
+
+    private IEnumerable<string> Parties(Zxid at) =>
+        (Model.Find(ApiPaths.DoubleBarrier, at)?.Children ?? Znode.NoNames).Where(static name => name != "ready");
+
+    private Zxid? RoundAt(Zxid at) => Model.Find(ApiPaths.DoubleBarrier + "/ready", at)?.Czxid;
+
+    /// <summary>Returns the name of the call that an entry carries out, or null if it belongs to none of these recipes.</summary>
+    private string? RecipeEffectOf(CommittedEntry entry, int client) => (entry.Request, PathRules.Parent(entry.Request!.Path)) switch
+    {
+        ({ Path: ApiPaths.Counter }, _) => Add(CounterAt(entry.Zxid) - CounterAt(Before(entry))),
+        (Request.Create create, ApiPaths.QueueItems) => Enqueue(Text(create.Data)),
+        (Request.Delete, ApiPaths.QueueItems) => Take(entry, client),
+        (Request.Create, ApiPaths.Barriers) => Raise,
+        (Request.Delete, ApiPaths.Barriers) => Lift,
+        _ => null,
+    };
+
+    private string Take(CommittedEntry entry, int client)
+    {
+        var item = Model.Find(entry.Request!.Path, Before(entry))!;
+        if (ChildrenOf(ApiPaths.QueueItems, entry.Zxid).Any(other => other.Znode.Czxid < item.Czxid))
+            Report($"Client {client} took '{Text(item.Data)}' with {entry}, although the queue has an older item.");
+        _taken.Add((client, Text(item.Data)));
+        return Dequeue;
+    }
+}

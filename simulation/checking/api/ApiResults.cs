@@ -1,0 +1,196 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of the results and errors that the .NET client reports. A result is the reply to the call's request. A write that is
+/// reported as done is in the log once, and one that is reported as not executed never takes effect, not even later.
+/// </summary>
+/// <remarks>
+/// Calls and log entries are counted by client and name. Most names are unique, because they contain the written data. The others, such as
+/// those of two equal deletes, are compared in sum.
+/// </remarks>
+internal sealed partial class ApiResults(World world, ApiSessions sessions) : ApiChecker(world)
+{
+    /// <summary>How much later than its timeout a call may end. Timers are late, and a process runs one step at a time.</summary>
+    private static readonly TimeSpan LatenessMax = TimeSpan.FromMilliseconds(500);
+
+    private readonly Dictionary<(int Client, string Name), Tally> _tallies = [];
+    private int _lastNumber;
+
+    /// <summary>The calls of a client that have the same name.</summary>
+    private sealed class Tally
+    {
+        /// <summary>The number of calls that have not been reported as having no effect.</summary>
+        public int Possible { get; set; }
+
+        public int Confirmed { get; set; }
+
+        public int Applied { get; set; }
+
+        public CommittedEntry? LastEntry { get; set; }
+
+        public string LastDenial { get; set; } = "";
+    }
+
+    /// <summary>Returns a positive number that no other call in the world gets.</summary>
+    public int NextNumber() => ++_lastNumber;
+
+    /// <summary>Returns the name of a request, with all its arguments.</summary>
+    public static string NameOf(Request request) => request switch
+    {
+        Request.Create create => $"{create} '{Text(create.Data)}' flags {create.Flags} ttl {create.Ttl} acl {create.Acl}",
+        Request.SetData write => $"{write} '{Text(write.Data)}' version {write.Version}",
+        Request.SetAcl write => $"{write} {write.Acl} version {write.Version}",
+        Request.Delete delete => $"{delete} version {delete.Version}",
+        Request.Check check => $"{check} version {check.Version}",
+        Request.Read { Watch: true } => $"{request} with a watch",
+        Request.AddWatch { Recursive: true } => $"{request} recursive",
+        Request.Watches watches => $"{watches} type {watches.Type}",
+        Request.Multi multi => $"Multi[{string.Join("; ", multi.Parts.Select(NameOf))}]",
+        _ => request.ToString(),
+    };
+
+    /// <summary>Records the beginning of a call.</summary>
+    public void Begin(ApiCall call)
+    {
+        if (call.IsCounted)
+            TallyOf(call.Client, call.Name).Possible++;
+    }
+
+    /// <summary>Returns the operations since the beginning of a call that have its request, and a reply.</summary>
+    public List<Operation> RepliesTo(ApiCall call) => [.. OperationsOf(call).Where(static operation => operation.Answer is not null)];
+
+    /// <summary>Checks the result of a call with a single request, or the error that it attributes to a server.</summary>
+    public void Answered(ApiCall call, Answer reported)
+    {
+        var differences = RepliesTo(call).ConvertAll(reply => AnswerComparison.Difference(Sorted(reply.Answer!), reported));
+        if (differences.Count == 0)
+            Report($"{call} returned {reported.Error}, but no server has replied to such a request.");
+        else if (!differences.Contains(null))
+            Report($"{call} returned {differences[0]}.");
+        var isOk = reported.Error == ErrorCode.Ok && (reported.Parts ?? []).All(static part => part.Error == ErrorCode.Ok);
+        Ended(call, hadEffect: isOk);
+    }
+
+    /// <summary>Checks a call whose result says whether it had its effect.</summary>
+    public void Ended(ApiCall call, bool hadEffect)
+    {
+        if (!hadEffect)
+        {
+            Deny(call, "a result without an effect");
+            return;
+        }
+        if (!call.IsCounted)
+            return;
+        var tally = TallyOf(call.Client, call.Name);
+        if (++tally.Confirmed > tally.Applied)
+            Report($"{call} succeeded, but is not in the log.");
+    }
+
+    /// <summary>Checks a call that has thrown an exception.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="problem">The exception.</param>
+    /// <param name="absolute">Adds the chroot to a path.</param>
+    public void Failed(ApiCall call, Exception problem, Func<string, string> absolute)
+    {
+        switch (problem)
+        {
+            case UnknownOutcomeException when !call.MayBeUnknown:
+                Report($"{call} has an unknown outcome, although it changes nothing or must find out: {problem.Message}");
+                break;
+            case UnknownOutcomeException when call.Request is not null && !OperationsOf(call).Any():
+                Report($"{call} has an unknown outcome, although it was never sent.");
+                break;
+            case UnknownOutcomeException:
+            case OperationCanceledException when !call.CancelsCleanly:
+                break;
+            case OperationCanceledException or ObjectDisposedException or TransactionFailedException { Results.Count: 0 }:
+            case ConnectionLossException or SessionExpiredException or TooManyRequestsException:
+                Deny(call, $"{problem.GetType().Name}: {problem.Message}");
+                break;
+            case TransactionFailedException failed when call.Request is not null:
+                var isCause = failed.Code is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency);
+                if (!isCause || failed.Code != failed.Results[failed.FailedIndex].Error)
+                    Report($"{call} blames operation {failed.FailedIndex} for {failed.Code}, which is not its error.");
+                Answered(call, AnswerOf(failed.Results, absolute));
+                break;
+            case QuorateException rejection when call.Request is not null:
+                Answered(call, new(rejection.Code, default));
+                break;
+            default:
+                Report($"{call} threw an exception that nothing explains: {problem.GetType().Name}: {problem.Message}");
+                break;
+        }
+    }
+
+    /// <summary>Checks the duration of a call with a single request, by the clock of a program that was not paused.</summary>
+    public void CheckDuration(ApiCall call, TimeSpan duration, TimeSpan timeout)
+    {
+        if (duration > timeout + LatenessMax)
+            Report($"{call} took {ScenarioValueText.Span(duration)}, although its timeout is {ScenarioValueText.Span(timeout)}.");
+    }
+
+    /// <summary>Checks writes that a program has made in one step on one session. They take effect in order, and without a gap.</summary>
+    public void CheckPipeline(IReadOnlyList<ApiCall> calls)
+    {
+        var zxids = calls.Select(call => TallyOf(call.Client, call.Name).LastEntry?.Zxid).ToList();
+        for (var i = 1; i < calls.Count; i++)
+            if (zxids[i] is { } later && !(zxids[i - 1] < later))
+                Report($"{calls[i]} took effect at {later}, but not after the earlier call {calls[i - 1].Name}.");
+    }
+
+    /// <summary>Converts the results of a transaction to the form of a reply.</summary>
+    public static Answer AnswerOf(IReadOnlyList<TransactionResult> results, Func<string, string> absolute) => new(ErrorCode.Ok, default)
+    {
+        Parts = [.. results.Select(part => new Answer(part.Error, default)
+        {
+            Path = part.Path is null ? null : absolute(part.Path),
+            Stat = part.Stat,
+        })],
+    };
+
+    internal override void EntryCommitted(CommittedEntry entry)
+    {
+        if (!HasChangedTree(entry) || sessions.Find(entry.Session) is not { Client: var client })
+            return;
+        var tally = RecipeEffectOf(entry, client) is { } effect
+            ? TallyOf(client, effect)
+            : _tallies.GetValueOrDefault((client, NameOf(entry.Request!)));
+        if (tally is null)
+            return;
+        tally.Applied++;
+        tally.LastEntry = entry;
+        CheckEffects(client, tally);
+    }
+
+    /// <summary>Returns a reply with its names in order, as the comparison needs them.</summary>
+    private static Answer Sorted(Answer reply) => reply with
+    {
+        Names = reply.Names?.Order(StringComparer.Ordinal).ToList(),
+        Parts = reply.Parts?.Select(Sorted).ToList(),
+    };
+
+    private IEnumerable<Operation> OperationsOf(ApiCall call) =>
+        from operation in World.HistoryCheckers.History.Operations.Skip(call.FirstOperation)
+        where sessions.ClientOf(operation.Client) == call.Client && operation.Request.Op == call.Request!.Op
+        where NameOf(operation.Request) == call.Name
+        select operation;
+
+    private Tally TallyOf(int client, string name) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(_tallies, (client, name), out _) ??= new();
+
+    private void Deny(ApiCall call, string how)
+    {
+        if (!call.IsCounted)
+            return;
+        var tally = TallyOf(call.Client, call.Name);
+        tally.Possible--;
+        tally.LastDenial = $" {call} ended with {how}";
+        CheckEffects(call.Client, tally);
+    }
+
+    private void CheckEffects(int client, Tally tally)
+    {
+        if (tally.Applied > tally.Possible)
+            Report($"{tally.LastEntry} took effect, but client {client} has no call left that may have caused it.{tally.LastDenial}");
+    }
+}
