@@ -57,7 +57,7 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
         };
     }
 
-    private Task Create(QuorateSession? session, string path)
+    private Task<CallResult<CreatedZnode>> Create(QuorateSession? session, string path)
     {
         var create = NewCreate(path);
         var kind = (ZnodeKind)create.Flags;
@@ -69,7 +69,7 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
             created => Ok with { Path = Program.Absolute(created.Path), Stat = created.Stat });
     }
 
-    private Task Delete(QuorateSession? session, string path)
+    private Task<CallResult<bool>> Delete(QuorateSession? session, string path)
     {
         var version = AnyVersion();
         return Send(
@@ -78,7 +78,7 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
             static _ => Ok);
     }
 
-    private Task SetData(QuorateSession? session, string path)
+    private Task<CallResult<Stat>> SetData(QuorateSession? session, string path)
     {
         var write = new Request.SetData(path, NewData(), AnyVersion());
         return Send(
