@@ -1,0 +1,90 @@
+using System.Text.Json;
+using Quorate.Simulation;
+using Quorate.Simulation.Drawing;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Tests.Simulation.Checking;
+
+/// <summary>The end of a run uses each member that can start, and a failure there says who waits for what.</summary>
+public sealed class AvailabilityTests
+{
+    private const string Small = """
+        client 1 workload=writer think=200ms
+        warm-up 2s
+        storm 2s
+
+        """;
+
+    private const string WithOperator = """
+        settings reconfig=yes
+        client 1 workload=operator
+        warm-up 2s
+        storm 3s
+
+        """;
+
+    /// <summary>The first client leaves a znode in the queue, and keeps its session alive.</summary>
+    private const string OrphanedLock = """
+        members 1
+        client 1 workload=script
+        send 1s create /printer x 1 31 world anyone 0 -> ok
+        send 1s create /printer/orphan-lock- x 1 31 world anyone 3 -> ok
+        client 2 workload=turns start=3s
+        warm-up 2s
+        storm 2s
+        """;
+
+    [Theory]
+    [InlineData("down"), InlineData("cutOff"), InlineData("onlySends"), InlineData("onlyReceives")]
+    public void Members_outside_the_core_return_and_are_needed_for_a_majority(string others)
+    {
+        var world = new World(ScenarioText.Parse($"members 5\n{Small}calm 30s core=1,2,3 others={others}"));
+        Assert.Null(world.Run().Violation);
+        var served = MembersThatServedNewClients(world);
+        Assert.Equal([1, 2, 3, 4, 5], served[..5].Order());
+        Assert.Equal(3, served[5..].Count);
+        Assert.Superset(new HashSet<int> { 4, 5 }, served[5..].ToHashSet());
+    }
+
+    [Fact]
+    public void A_member_that_has_lost_its_disk_is_not_repaired()
+    {
+        var world = new World(ScenarioText.Parse($"{Small}calm 30s core=1,2 others=down\nat 2.5s wipe 3 for 100ms"));
+        Assert.Null(world.Run().Violation);
+        Assert.Equal([1, 2], MembersThatServedNewClients(world).Order());
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("at 2s reconfig 1 remove", true)]
+    public void An_absent_server_returns_in_the_calm_only_if_a_majority_needs_it(string change, bool isNeeded)
+    {
+        var outcome = Outcome.Of(ScenarioText.Parse($"{WithOperator}calm 30s absent=3\n{change}"));
+        Assert.Null(outcome.Violation);
+        var returned = outcome.Log.Single(static line => line.Text == "member 3 returns.").At;
+        var healed = outcome.Log.Single(static line => line.Text.StartsWith("all faults end", StringComparison.Ordinal)).At;
+        Assert.Equal(isNeeded, returned < healed);
+    }
+
+    [Fact]
+    public void An_orphaned_lock_is_named_and_the_diagram_opens_where_the_wait_began()
+    {
+        var scenario = ScenarioText.Parse(OrphanedLock);
+        var violation = Outcome.Of(scenario).Violation!;
+        Assert.Matches(@"client 2 waits for a change of /printer/orphan-lock-0+, which belongs to session \w+ of client 1", violation.Text);
+        Assert.InRange((violation.Wait!.Since - TrueTime.Start).TotalSeconds, 3, 4);
+
+        var page = SpaceTimeDiagram.Draw(scenario, violation, "quorate simulate").Page;
+        using var run = JsonDocument.Parse(page.Split("""<script id="run" type="application/json">""")[1].Split("</script>")[0]);
+        var since = run.RootElement.GetProperty("violation").GetProperty("since").GetInt64();
+        Assert.InRange(since, 3_000_000, 4_000_000);
+        Assert.InRange(since, run.RootElement.GetProperty("from").GetInt64(), run.RootElement.GetProperty("to").GetInt64());
+    }
+
+    private static List<int> MembersThatServedNewClients(World world) =>
+    [
+        .. from write in world.HistoryCheckers.History.Operations
+        where write.Answer is not null && write.Request.Path.StartsWith("/new-client-", StringComparison.Ordinal)
+        select (int)write.Server.Value,
+    ];
+}
