@@ -16,9 +16,12 @@ internal sealed class AddressRule(World world) : MemberChecker
     }
 
     /// <inheritdoc/>
+    public override void CalmEnding(TrueTime now) => RunEnding(now);
+
+    /// <inheritdoc/>
     public override void RunEnding(TrueTime now)
     {
-        if (world.Moves.Count == 0 || world.Phase != Phase.Calm || !world.IsAtRest)
+        if (world.Moves.Count == 0 || world.Phase < Phase.Calm || !world.IsAtRest)
             return;
         var leader = world.Leader!.Server!;
         var tree = leader.Machine.Tree;

@@ -120,6 +120,7 @@ internal sealed class Orchestrator
     public void Tick()
     {
         if (_world.Phase >= Phase.Calm)
+        {
             TakeBackReportedAddresses();
             CorrectLinesWithoutLeader();
         }

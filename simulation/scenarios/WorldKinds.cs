@@ -6,7 +6,7 @@ namespace Quorate.Simulation;
 internal static class WorldKinds
 {
     public static WorldKind Ordinary { get; } =
-        new("ordinary", Weight: 475, Swarm.DrawOrdinaryWorld,
+        new("ordinary", Weight: 439, Swarm.DrawOrdinaryWorld,
             "Random clients and settings meet random network, disk, clock and process faults.", AddsFaults: false);
 
     /// <summary>All worlds. Their weights add up to roughly 1,000.</summary>
@@ -16,11 +16,11 @@ internal static class WorldKinds
 
         // Addresses
         new("moved-members", Weight: 12, MoveWorlds.DrawMovedMembers,
-            "Members move to other addresses one at a time, and an operator corrects the member list."),
+            "Members move to other addresses one at a time, and an operator corrects the member list.", AddsFaults: false),
         new("moved-cluster", Weight: 12, MoveWorlds.DrawMovedCluster,
-            "All servers move to other addresses at once, and must correct the member list themselves."),
+            "All servers move to other addresses at once, and must correct the member list themselves.", AddsFaults: false),
         new("clones", Weight: 12, MoveWorlds.DrawClones,
-            "Clones with their own server lines form a cluster, and must never dial the original."),
+            "Clones with their own server lines form a cluster, and must never dial the original.", AddsFaults: false),
 
         // Operations and applications
         new("dotnet", Weight: 200, DotnetWorld.Draw,
