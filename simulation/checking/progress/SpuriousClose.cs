@@ -7,6 +7,7 @@ namespace Quorate.Simulation.Checking;
 internal sealed class SpuriousClose(World world) : MemberChecker
 {
     private readonly Dictionary<SessionId, (TrueTime Previous, TrueTime Last)> _attachedAt = [];
+    private readonly Dictionary<LogIndex, TrueTime> _firstAppliedAt = [];
     private readonly HashSet<SessionId> _closing = [];   // by a decision that may not be committed yet
     private readonly TrueTime[] _installedAt = new TrueTime[world.Scenario.Servers];
     private readonly bool[] _mustStop = new bool[world.Scenario.Servers];
@@ -44,6 +45,7 @@ internal sealed class SpuriousClose(World world) : MemberChecker
         if (entry.Index <= _applied)
             return;
         _applied = entry.Index;
+        _firstAppliedAt[entry.Index] = world.Now;
         if (entry.Command.Kind == CommandKind.Attach)
             _attachedAt[entry.Command.Session] = (_attachedAt.GetValueOrDefault(entry.Command.Session).Last, world.Now);
     }
@@ -51,13 +53,17 @@ internal sealed class SpuriousClose(World world) : MemberChecker
     /// <inheritdoc/>
     public override void Closes(MemberComputer member, ClientLink link)
     {
-        if (!link.IsOpenAtMember || !world.Liveness.MustKeepConnections(member))
+        if (!link.IsOpenAtMember || !world.Liveness.MustKeepConnections(member) || IsCatchingUp(member))
             return;
         if (HasReason(member) || HasGivenReason(link) || HasSessionLeft(link) || IsAtLimit(member))
             return;
         var what = link.HasReply ? "closes the connection of" : "rejects";
         Report($"Member {member.Id} has been settled since {world.Liveness.SettledSince(member)}, but {what} {link.Client.Name}.");
     }
+
+    /// <summary>Returns whether a member still lacks an entry from before it was settled. <see cref="Availability"/> bounds that.</summary>
+    private bool IsCatchingUp(MemberComputer member) =>
+        _firstAppliedAt.GetValueOrDefault(member.AppliedIndex.Next, TrueTime.Never) < world.Liveness.SettledSince(member);
 
     /// <summary>Returns whether a member closes all its connections. Other checkers judge whether it may fail.</summary>
     private bool HasReason(MemberComputer member) =>
