@@ -64,9 +64,11 @@ public class SwarmTests
     {
         for (ulong seed = 1; seed <= Seeds; seed++)
             yield return (WorldKinds.Of(seed, members), seed);
-        // Few runs overload the admission gate, so a hundred seeds may draw none.
-        if (members > 1)
-            yield return (WorldKinds.Named("fleets"), 3);
+        if (members == 1)
+            yield break;
+        // Few runs overload the admission gate or fill the client memory, so a hundred seeds may draw none.
+        yield return (WorldKinds.Named("fleets"), 3);
+        yield return (WorldKinds.Named("little-memory"), 1);
     }
 
     /// <summary>Returns the kinds of inputs that the documented list of gaps names.</summary>

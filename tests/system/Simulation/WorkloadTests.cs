@@ -58,7 +58,9 @@ public class WorkloadTests
     {
         var world = new World(Of(6, "islands"));
         Assert.Null(world.Run().Violation);
-        var touched = world.HistoryCheckers.History.Operations.Where(operation => operation.Request.Path.Length > 0)
+        // The new clients of the healed phase have higher numbers.
+        var touched = world.HistoryCheckers.History.Operations
+            .Where(operation => operation.Request.Path.Length > 0 && operation.Client <= world.Scenario.Clients.Count)
             .Select(operation => (operation.Client, Island: operation.Request.Path.Split('/')[1])).Distinct().ToList();
         Assert.Equal(world.Scenario.Clients.Count, touched.Count);
         Assert.All(touched, pair => Assert.StartsWith("isle", pair.Island, StringComparison.Ordinal));
