@@ -15,13 +15,13 @@ internal static class CommandLines
     /// <summary>By default the parser replaces each word that begins with @ by the content of a file, also the data for a znode.</summary>
     public static ParserConfiguration Literal { get; } = new() { ResponseFileTokenReplacer = null };
 
-    /// <summary>Runs the command line of this process, unless .NET has damaged one of its arguments. Returns the exit code.</summary>
+    /// <summary>Runs the command line of this process, unless .NET has corrupted one of its arguments. Returns the exit code.</summary>
     public static async Task<int> Run(ParseResult parsed, string[] arguments)
     {
         // The program of a job gets its words byte for byte.
         var ofProgram = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .Where(static result => result.Argument.Name == JobOptions.ProgramName).Sum(static result => result.Tokens.Count);
-        return InputText.FindDamaged(arguments, arguments.Length - ofProgram) is { } index
+        return InputText.FindCorrupt(arguments, arguments.Length - ofProgram) is { } index
             ? Fail($"argument {index + 1} is not valid UTF-8, so the command did not run. {InputText.Advice}", FailureOf(parsed, Refused))
             : await Run(parsed);
     }

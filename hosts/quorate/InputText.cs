@@ -18,7 +18,7 @@ internal static class InputText
     /// <summary>Returns the index of the first argument of this process that was not UTF-8; null if there is none.</summary>
     /// <param name="arguments">All arguments.</param>
     /// <param name="count">How many of them to examine, from the first on.</param>
-    public static int? FindDamaged(string[] arguments, int count)
+    public static int? FindCorrupt(string[] arguments, int count)
     {
         for (var index = 0; index < count; index++)
             if (arguments[index].Contains(Replacement, StringComparison.Ordinal) && !IsIntact(arguments, index))
@@ -26,8 +26,8 @@ internal static class InputText
         return null;
     }
 
-    /// <summary>Prepares the standard input for <see cref="IsDamaged"/>. Call it before the first read.</summary>
-    public static void MarkDamage()
+    /// <summary>Prepares the standard input for <see cref="IsCorrupt"/>. Call it before the first read.</summary>
+    public static void MarkCorruption()
     {
         if (OperatingSystem.IsWindows())
             return;   // there, the encoding belongs to the console, which outlasts this process
@@ -36,9 +36,9 @@ internal static class InputText
     }
 
     /// <summary>Returns whether a word from the standard input had bytes that its encoding does not allow.</summary>
-    public static bool IsDamaged(string word) => word.Contains(Mark, StringComparison.Ordinal);
+    public static bool IsCorrupt(string word) => word.Contains(Mark, StringComparison.Ordinal);
 
-    /// <summary>Windows passes characters, and Linux keeps the bytes. Elsewhere, a replacement counts as damage.</summary>
+    /// <summary>Windows passes characters, and Linux keeps the bytes. Elsewhere, a replacement counts as corruption.</summary>
     private static bool IsIntact(string[] arguments, int index) => OperatingSystem.IsWindows()
         || (File.Exists("/proc/self/cmdline") && Utf8.IsValid(Encoding.Latin1.GetBytes(UnixProcess.RawArguments(arguments)[index])));
 }

@@ -219,7 +219,7 @@ internal sealed record Fault
     /// <summary>The membership change of a reconfig.</summary>
     public MemberChange Change { get; init; }
 
-    /// <summary>The kind of file that is damaged, that hangs, or whose flush triggers the fault.</summary>
+    /// <summary>The kind of file that is corrupted, that hangs, or whose flush triggers the fault.</summary>
     public DiskFileKind FileKind { get; init; } = DiskFileKind.Journal;
 
     /// <summary>The flush that a crash or a kill waits for. The fault affects the first target that flushes such a file.</summary>
@@ -241,7 +241,7 @@ internal sealed record Fault
     internal bool IsAtEnd { get; init; }
 
     /// <summary>Whether the fault can destroy data that a member has acknowledged.</summary>
-    public bool IsDamage =>
+    public bool IsCorruption =>
         Kind is FaultKind.Rot or FaultKind.Misdirect or FaultKind.Lie or FaultKind.Wipe or FaultKind.Revert or FaultKind.Tamper;
 
     /// <summary>

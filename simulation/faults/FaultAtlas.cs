@@ -1,19 +1,19 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Decides which members may suffer disk damage, so that each entry stays intact on a majority of the voters. A core that then fails to
-/// come to rest is the fault of the ensemble. Where the effect of damage cannot be known in advance, it looks afterwards for proof that
+/// Decides which members may suffer disk corruption, so that each entry stays intact on a majority of the voters. A core that then fails to
+/// come to rest is the fault of the ensemble. Where the effect of corruption cannot be known in advance, it looks afterwards for proof that
 /// committed data is lost.
 /// </summary>
 /// <remarks>
 /// No entry rots without a flush mark that covers it, as no server could detect its loss (kernel/docs/design.md#torn-tail-or-corruption).
-/// Apart from that, the other members may suffer any damage as long as the core is undamaged, because the core is that majority. Otherwise
+/// Apart from that, the other members may suffer any corruption as long as the core is intact, because the core is that majority. Otherwise
 /// a sector rots only if its content is flushed and intact on a majority without this member. And one voter of the core must stay
-/// undamaged, since a damaged server keeps only what lies before its damage, though more may be intact
+/// intact, since a corrupt server keeps only what lies before its corruption, though more may be intact
 /// (kernel/docs/design.md#corrupt-members).
 /// <para>
-/// These checks hold only for the current state. A member with undetected damage continues to acknowledge entries, and discards all entries
-/// after the damage when it restarts. If the undamaged voter missed those entries, they are lost. Only the disks can prove this.
+/// These checks hold only for the current state. A member with undetected corruption continues to acknowledge entries, and discards all
+/// entries after the corruption when it restarts. If the intact voter missed those entries, they are lost. Only the disks can prove this.
 /// </para>
 /// </remarks>
 internal sealed class FaultAtlas(World world) : Checker
@@ -22,21 +22,21 @@ internal sealed class FaultAtlas(World world) : Checker
     private readonly LogIndex[] _knownCommitted = new LogIndex[byte.MaxValue + 1];
     private LogPosition _committed;
 
-    /// <summary>The proof that damage has destroyed an entry without which the core cannot continue, or null.</summary>
+    /// <summary>The proof that corruption has destroyed an entry without which the core cannot continue, or null.</summary>
     public Excuse? Loss { get; private set; }
 
-    /// <summary>Whether no disk of the core has ever been damaged.</summary>
-    private bool IsCoreUndamaged => !Core.Any(static member => member.Disk.Damage.HasHappened);
+    /// <summary>Whether no disk of the core has ever been corrupted.</summary>
+    private bool IsCoreIntact => !Core.Any(static member => member.Disk.Corruption.HasHappened);
 
     private IEnumerable<MemberComputer> Core => world.Members.Where(IsOfCore);
 
     private IEnumerable<MemberComputer> Voters => world.Members.Take(world.Scenario.Members);
 
-    /// <summary>Returns whether a damaging fault may affect a member at all.</summary>
-    public bool MayDamage(Fault fault, MemberComputer member) => fault.IsEffectKnown || (IsCoreUndamaged && !IsOfCore(member));
+    /// <summary>Returns whether a corrupting fault may affect a member at all.</summary>
+    public bool MayCorrupt(Fault fault, MemberComputer member) => fault.IsEffectKnown || (IsCoreIntact && !IsOfCore(member));
 
-    /// <summary>Returns whether damage may have destroyed even the evidence of what a member has lost. The core suffers no such.</summary>
-    public bool MayNotKnowLoss(MemberComputer member) => member.Disk.Damage.HasHappened && !IsOfCore(member);
+    /// <summary>Returns whether corruption may have destroyed even the evidence of what a member has lost. Never in the core.</summary>
+    public bool MayNotKnowLoss(MemberComputer member) => member.Disk.Corruption.HasHappened && !IsOfCore(member);
 
     /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
@@ -58,12 +58,12 @@ internal sealed class FaultAtlas(World world) : Checker
         var durable = DurableLog.Of(member.Disk);
         if (file.Name.Kind == DiskFileKind.Journal && !durable.IsProven(file.Name.Number, sector))
             return false;
-        if (file.Name.Kind == DiskFileKind.TailMark && member.Disk.Damage.IsUndetected)
+        if (file.Name.Kind == DiskFileKind.TailMark && member.Disk.Corruption.IsUndetected)
             return false;
-        if (IsCoreUndamaged && !IsOfCore(member))
+        if (IsCoreIntact && !IsOfCore(member))
             return true;
         var others = Voters.Where(other => other != member).ToList();
-        var keepsGoodCopy = others.Exists(other => IsOfCore(other) && !other.Disk.Damage.HasHappened);
+        var keepsGoodCopy = others.Exists(other => IsOfCore(other) && !other.Disk.Corruption.HasHappened);
         if (!keepsGoodCopy)
             return false;
         if (file.Name.Kind == DiskFileKind.Snapshot)
@@ -86,40 +86,40 @@ internal sealed class FaultAtlas(World world) : Checker
     }
 
     /// <summary>
-    /// Records the last entry before a server with a damaged disk starts, since it will discard everything after the damage. An entry that
-    /// a majority has flushed by then may have been acknowledged, even if no member still knows that it is committed.
+    /// Records the last entry before a server with a corrupt disk starts, since it will discard everything after the corruption. An entry
+    /// that a majority has flushed by then may have been acknowledged, even if no member still knows that it is committed.
     /// </summary>
     public void Starting(MemberComputer member)
     {
-        if (!IsCoreUndamaged && member.Disk.Damage.HasHappened && DurableLog.Of(member.Disk).Last is var last
+        if (!IsCoreIntact && member.Disk.Corruption.HasHappened && DurableLog.Of(member.Disk).Last is var last
             && last.Index > _committed.Index && IsMajority(Voters.Count(voter => DurableLog.Of(voter.Disk).Has(last))))
             _committed = last;
-        member.Disk.Damage.Detected();
+        member.Disk.Corruption.Detected();
     }
 
     /// <summary>Looks on the disks of the members that can still come to rest for a loss.</summary>
     public void FindLoss()
     {
-        if (IsCoreUndamaged)
+        if (IsCoreIntact)
             return;
         var holders = (world.AreOthersImpaired ? Core : world.Members).ToList();
-        var damaged = holders.FindAll(static member => member.Disk.Damage.HasHappened);
+        var corrupt = holders.FindAll(static member => member.Disk.Corruption.HasHappened);
         Loss = holders.Exists(member => HasEntry(member)(_committed))
-            || holders.Except(damaged).Any(member => _knownCommitted[member.Id.Value] >= _committed.Index)
-            ? FindUndecided(holders, damaged)
+            || holders.Except(corrupt).Any(member => _knownCommitted[member.Id.Value] >= _committed.Index)
+            ? FindUndecided(holders, corrupt)
             : new(ExcuseReason.LostEntry, $"Entry {_committed.Index} was committed, but no member of the core has it any more: "
-                + $"injected corruption has destroyed it on [{string.Join(' ', damaged.Select(static member => member.Id))}].");
+                + $"injected corruption has destroyed it on [{string.Join(' ', corrupt.Select(static member => member.Id))}].");
     }
 
     /// <summary>
     /// Finds out whether each majority needs a member that had written an entry which no holder can supply now. The entry may have been
-    /// committed together with a member that is away or damaged, so no leader may be elected without it.
+    /// committed together with a member that is away or corrupt, so no leader may be elected without it.
     /// </summary>
-    private Excuse? FindUndecided(List<MemberComputer> holders, List<MemberComputer> damaged)
+    private Excuse? FindUndecided(List<MemberComputer> holders, List<MemberComputer> corrupt)
     {
         if (world.Phase < Phase.Calm || world.Leader is not null || world.DiskFirst is not { } writes)
             return null;
-        var waiting = damaged.FindAll(member => !holders.Exists(other => CanSupply(other, writes.NewestOf(member.Id))));
+        var waiting = corrupt.FindAll(member => !holders.Exists(other => CanSupply(other, writes.NewestOf(member.Id))));
         return waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(voter => !MayNotKnowLoss(voter))) ? null
             : new(ExcuseReason.UndecidedEntry, $"Injected corruption destroyed entry {writes.NewestOf(waiting[0].Id).Index} on member "
                 + $"{waiting[0].Id}. No other reachable member can supply it, and they cannot tell whether it was committed.");
@@ -130,13 +130,13 @@ internal sealed class FaultAtlas(World world) : Checker
         holder.IsUp && HasEntry(holder)(DurableLog.Of(holder.Disk).Last is var last && last.Term > lost.Term ? last : lost);
 
     /// <summary>
-    /// Returns a test for the entries that a member has, or will have after it starts. Entries after damage do not count, even if they are
-    /// intact.
+    /// Returns a test for the entries that a member has, or will have after it starts. Entries after corruption do not count, even if they
+    /// are intact.
     /// </summary>
     private static Predicate<LogPosition> HasEntry(MemberComputer member)
     {
         var durable = DurableLog.Of(member.Disk);
-        return member.IsUp && member.Disk.Damage.IsUndetected ? durable.Has : durable.HasAllUpTo;
+        return member.IsUp && member.Disk.Corruption.IsUndetected ? durable.Has : durable.HasAllUpTo;
     }
 
     private bool IsOfCore(MemberComputer member) => world.Scenario.Core.Contains(member.Id);

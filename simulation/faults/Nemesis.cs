@@ -67,8 +67,8 @@ internal sealed class Nemesis(World world) : IEventTarget
         if (fault.Period > TimeSpan.Zero)
             world.Events.Add(world.Now + fault.Period, this, Begins, (ulong)number);
         var targets = _triggeredBy[number] is { } trigger ? [trigger] : TargetsOf(fault);
-        if (fault.IsDamage)
-            targets.RemoveAll(node => world.Computers[node] is MemberComputer member && !world.FaultAtlas.MayDamage(fault, member));
+        if (fault.IsCorruption)
+            targets.RemoveAll(node => world.Computers[node] is MemberComputer member && !world.FaultAtlas.MayCorrupt(fault, member));
         if (targets.Count == 0)
             return;
         if ((fault.Cue != FaultCue.None || fault.Trigger is not null) && _triggeredBy[number] is null)
@@ -269,7 +269,7 @@ internal sealed class Nemesis(World world) : IEventTarget
                     world.HistoryCheckers.CommittedHistory.Model.OpenSessions.ElementAtOrDefault(fault.Amount - 1).Value));
                 break;
             case FaultKind.Tamper:
-                member.Disk.Damage.Tamper(member.Disk.Files, fault.FileKind, world.Members.SelectMany(static any => any.Disk.Files));
+                member.Disk.Corruption.Tamper(member.Disk.Files, fault.FileKind, world.Members.SelectMany(static any => any.Disk.Files));
                 break;
             case FaultKind.Restore:
                 world.Cutovers.Restore(member);
@@ -303,11 +303,11 @@ internal sealed class Nemesis(World world) : IEventTarget
                 member.Switches.Enable(fault.Branch);
                 break;
             case FaultKind.Rot:
-                member.Disk.Damage.Rot(
+                member.Disk.Corruption.Rot(
                     member.Disk.Files, fault.FileKind, (file, sector) => world.FaultAtlas.MayRot(member, file, sector), fault.IsAtEnd);
                 break;
             case FaultKind.Misdirect:
-                member.Disk.Damage.MisdirectNext(fault.FileKind);
+                member.Disk.Corruption.MisdirectNext(fault.FileKind);
                 break;
             case FaultKind.Stall:
                 member.Disk.StallUntil(world.Now + fault.Duration);
@@ -353,7 +353,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         else if (fault.Kind == FaultKind.FailReads)
             disk.FailingReads = amount;
         else if (fault.Kind == FaultKind.Lie)
-            disk.Damage.IsLying = isOn;
+            disk.Corruption.IsLying = isOn;
     }
 
     private void Undo(ActiveFault lasting, int position)

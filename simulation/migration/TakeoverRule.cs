@@ -11,7 +11,7 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
     private readonly HashSet<ServerId> _rejecting = [];
     private bool _hasBegun, _hasAgreed;
 
-    /// <summary>Returns whether a member has given up its imported state. It is then repaired like a member with a damaged disk.</summary>
+    /// <summary>Returns whether a member has given up its imported state. It is then repaired like a member with a corrupt disk.</summary>
     public bool HasRejectedImport(ServerId member) => _rejecting.Contains(member);
 
     /// <summary>Checks a member after a batch.</summary>

@@ -3,8 +3,8 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker that damages copies of ZooKeeper's files, and imports each copy twice: at once, and as a follower that takes over. A damaged
-/// record with a whole record behind it must be refused. What a crash leaves behind must be imported with all transactions.
+/// The checker that corrupts copies of ZooKeeper's files, and imports each copy twice: at once, and as a follower that takes over. A
+/// corrupt record with a whole record behind it must be refused. What a crash leaves behind must be imported with all transactions.
 /// </summary>
 /// <remarks>The world does not notice. A member that refuses its files would only stay down.</remarks>
 internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario) : Checker
@@ -24,20 +24,20 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
         foreach (var server in zooKeeper.Servers)
             for (var trial = 0; trial < TrialsPerServer; trial++)
             {
-                TryDamagedRecord(server);
+                TryCorruptRecord(server);
                 TryRecoverableFiles(server);
             }
     }
 
-    private void TryDamagedRecord(ZooKeeperServer server)
+    private void TryCorruptRecord(ZooKeeperServer server)
     {
         var position = _chance.Below(server.Length);
         var isLastOfItsLog = position + 1 == server.Length || server.BeginsLog(position + 1);
         if (isLastOfItsLog)
             return;   // a crash can leave the same bytes
-        var damaged = (position, Damage(server.RecordAt(position)));
-        var early = server.FilesAt(_chance.Below(server.Length + 1), damaged);
-        foreach (var (way, result) in ImportBothWays(early, server.FilesAt(server.Length, damaged)))
+        var corrupt = (position, Corrupt(server.RecordAt(position)));
+        var early = server.FilesAt(_chance.Below(server.Length + 1), corrupt);
+        foreach (var (way, result) in ImportBothWays(early, server.FilesAt(server.Length, corrupt)))
         {
             if (result.Refusal is not null)
                 continue;
@@ -49,7 +49,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
     }
 
     /// <summary>Flips a bit, or cuts the record. Then the next record follows at once, or behind a short or long hole.</summary>
-    private byte[] Damage(byte[] record) => _chance.Below(4) == 0
+    private byte[] Corrupt(byte[] record) => _chance.Below(4) == 0
         ? Flip(record)
         : [.. record[..(1 + _chance.Below(record.Length - 1))], .. new byte[Swarm.Pick(ref _chance, 0, 512, 100_000)]];
 

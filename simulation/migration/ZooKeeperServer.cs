@@ -38,8 +38,8 @@ internal sealed class ZooKeeperServer
 
     /// <summary>Returns the files at the time when the ensemble has logged a number of transactions.</summary>
     /// <param name="logged">The number of transactions.</param>
-    /// <param name="damaged">The position of a transaction in the history, and the bytes that take the place of its record.</param>
-    public SimZooKeeperFiles FilesAt(int logged, (int Position, byte[] Bytes)? damaged = null)
+    /// <param name="corrupt">The position of a transaction in the history, and the bytes that take the place of its record.</param>
+    public SimZooKeeperFiles FilesAt(int logged, (int Position, byte[] Bytes)? corrupt = null)
     {
         logged = Math.Min(logged, Length);
         var files = new SimZooKeeperFiles { [SnapshotName(0)] = _emptySnapshot };
@@ -50,7 +50,7 @@ internal sealed class ZooKeeperServer
         {
             var writer = NewFile("ZKLG"u8, databaseId: 0);
             for (var position = from; position < to; position++)
-                writer.Raw(position == damaged?.Position ? damaged.Value.Bytes : RecordAt(position));
+                writer.Raw(position == corrupt?.Position ? corrupt.Value.Bytes : RecordAt(position));
             var isBeingWritten = to == logged && to < _history.Transactions.Count;
             if (isBeingWritten || to == CrashedAt)
                 writer.Raw(TornRecordAt(to));

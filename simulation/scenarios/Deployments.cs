@@ -52,7 +52,7 @@ internal static class Deployments
         scenario = scenario with
         {
             Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "probe" ? plan with { Workload = "watchers" } : plan)],
-            Faults = isTwice ? [] : [.. new SwarmFaults(scenario).Draw().Where(static it => !it.IsDamage && it.Kind != FaultKind.Jump)],
+            Faults = isTwice ? [] : [.. new SwarmFaults(scenario).Draw().Where(static it => !it.IsCorruption && it.Kind != FaultKind.Jump)],
         };
         string[] faults = ["at 2.5s backup leader", "at 3s kill leader for 200ms", Cutover(4000), Cutover(16_000)];
         return WithFaults(scenario, isTwice ? faults : faults[..^1]);

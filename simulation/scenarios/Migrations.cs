@@ -36,8 +36,8 @@ internal static class Migrations
         if (scenario.ChangesMembers)   // the operator waits for the end of the takeover
             scenario = scenario with { Faults = [.. scenario.Faults.Select(fault => fault with { At = fault.At + LongerStorm })] };
         var zooKeeper = DrawZooKeeper(ref chance) with { End = TimeSpan.FromMilliseconds(end) };
-        if (zooKeeper.HasDifferences)   // members that give up their imports need the others, as damaged members do
-            scenario = Without(scenario, static fault => fault.IsDamage) with { Core = [], Others = OthersState.Well };
+        if (zooKeeper.HasDifferences)   // members that give up their imports need the others, as corrupt members do
+            scenario = Without(scenario, static fault => fault.IsCorruption) with { Core = [], Others = OthersState.Well };
         return Deployments.WithFaults(scenario, faults) with
         {
             ZooKeeper = zooKeeper,
@@ -90,7 +90,7 @@ internal static class Migrations
         var chance = scenario.Choice("swarm export");
         var rollbackWindowEnd = new WallTime(Pick(ref chance, 0, long.MaxValue));
         // The command needs its member, and the new ensemble needs all members and a clock that is right.
-        scenario = Without(scenario, static fault => fault.IsDamage || fault.Kind is FaultKind.Jump or FaultKind.Reconfig);
+        scenario = Without(scenario, static fault => fault.IsCorruption || fault.Kind is FaultKind.Jump or FaultKind.Reconfig);
         var export = $"at {Deployments.During(scenario, ref chance)}ms export {1 + chance.Below(scenario.Members)}";
         return Deployments.WithFaults(scenario, [$"{export} for {1 + chance.Below(Pick(ref chance, 200, 5000))}ms"]) with
         {

@@ -131,7 +131,9 @@ internal sealed record Scenario
     /// <summary>Whether the calm phase lasts until raised election timeouts must have come down.</summary>
     public bool HasLongCalm { get; init; }
 
-    /// <summary>The majority that is healthy in the calm phase. <see cref="FaultAtlas"/> decides which damage they may suffer.</summary>
+    /// <summary>
+    /// The majority that is healthy in the calm phase. <see cref="FaultAtlas"/> decides which corruption they may suffer.
+    /// </summary>
     /// <remarks>The core matters only in the calm phase. By default all members belong to it.</remarks>
     public IReadOnlyList<ServerId> Core { get => field.Count > 0 ? field : [.. Ids]; init; } = [];
 
@@ -219,7 +221,7 @@ internal sealed record Scenario
                 && fault.Targets.Concat(fault.Receivers)
                     .Any(static target => target.Kind is FaultTargetKind.Client or FaultTargetKind.Clients))
                 return $"frames can be selected by kind only between members: {FaultText.Print(fault)}";
-            if (fault.IsDamage && (!fault.IsEffectKnown || ChangesMembers)
+            if (fault.IsCorruption && (!fault.IsEffectKnown || ChangesMembers)
                 && fault.Targets.Any(target => target.Kind != FaultTargetKind.Member || Core.Contains(new((byte)target.Number))))
                 return "the only corruption allowed on core members is journal or snapshot rot, "
                     + $"and only if the membership does not change: {FaultText.Print(fault)}";

@@ -4,7 +4,7 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds for damaged disks, their repair, and restarts.
+// The worlds for corrupt disks, their repair, and restarts.
 internal static partial class SpecialWorlds
 {
     /// <summary>Resets a disk to an older copy. The other members know what it had acknowledged, so its server must stop.</summary>
@@ -34,7 +34,7 @@ internal static partial class SpecialWorlds
     }, Writer.Name, 3);
 
     /// <summary>
-    /// Leaves a damaged voter, a voter that is behind, and an observer. No voter can be elected until the observer has repaired the damaged
+    /// Leaves a corrupt voter, a voter that is behind, and an observer. No voter can be elected until the observer has repaired the corrupt
     /// voter.
     /// </summary>
     public static Scenario WithRepairByObserver(Scenario scenario) => scenario with
@@ -58,8 +58,8 @@ internal static partial class SpecialWorlds
         Faults = [Parse("at 2.5s enable 4 for 5s evictEntries"), .. scenario.Faults, Parse("at 6.6s snapshot 4")],
     };
 
-    /// <summary>Damages a member that is cut off, and again before it is repaired. The same leader must send it entries twice.</summary>
-    public static Scenario WithRepeatedDamage(Scenario scenario) => scenario with
+    /// <summary>Corrupts a member that is cut off, and again before it is repaired. The same leader must send it entries twice.</summary>
+    public static Scenario WithRepeatedCorruption(Scenario scenario) => scenario with
     {
         Core = [],
         Limits = scenario.Limits with { InflightFrames = 1 },
@@ -73,7 +73,7 @@ internal static partial class SpecialWorlds
         ],
     };
 
-    /// <summary>Cuts the power during the first write of a repair. The damaged member is then needed for a majority.</summary>
+    /// <summary>Cuts the power during the first write of a repair. The corrupt member is then needed for a majority.</summary>
     public static Scenario WithInterruptedRepair(Scenario scenario) => scenario with
     {
         Members = 3,
@@ -88,10 +88,10 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>
-    /// Leaves a single voter, and damages its only snapshot, which is older or newer than the change. It must refuse to start until the
+    /// Leaves a single voter, and corrupts its only snapshot, which is older or newer than the change. It must refuse to start until the
     /// operator restores a copy of its disk.
     /// </summary>
-    public static Scenario WithDamageAfterShrinking(Scenario scenario)
+    public static Scenario WithCorruptionAfterShrinking(Scenario scenario)
     {
         var chance = scenario.Choice("swarm shrinking");
         return WithSingleVoter(
@@ -100,10 +100,10 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>
-    /// Lets a single voter grow to an ensemble, and damages its snapshot or its journal. The others must repair it, also after a second
+    /// Lets a single voter grow to an ensemble, and corrupts its snapshot or its journal. The others must repair it, also after a second
     /// start.
     /// </summary>
-    public static Scenario WithDamageAfterGrowing(Scenario scenario)
+    public static Scenario WithCorruptionAfterGrowing(Scenario scenario)
     {
         var chance = scenario.Choice("swarm growing");
         return WithSingleVoter(
@@ -133,8 +133,8 @@ internal static partial class SpecialWorlds
         Faults = [.. faults.Append("at 2.5s reconfig 1 only").Select(Parse).OrderBy(static fault => fault.At)],
     };
 
-    /// <summary>Damages a cut-off leader with entries that no other member has. A later term without them repairs it.</summary>
-    public static Scenario WithDamageOfFormerLeader(Scenario scenario) => WithClients(scenario with
+    /// <summary>Corrupts a cut-off leader with entries that no other member has. A later term without them repairs it.</summary>
+    public static Scenario WithCorruptionOfFormerLeader(Scenario scenario) => WithClients(scenario with
     {
         Core = [],
         Storm = TimeSpan.FromSeconds(6),
@@ -154,8 +154,8 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Damages the snapshot that a leader must send, or that of a follower which then crashes during its repair.</summary>
-    public static Scenario WithDamageAtCatchUp(Scenario scenario)
+    /// <summary>Corrupts the snapshot that a leader must send, or that of a follower which then crashes during its repair.</summary>
+    public static Scenario WithCorruptionAtCatchUp(Scenario scenario)
     {
         string[] faults = scenario.Choice("swarm damaged snapshot").Below(2) == 0
             ? ["at 2s pause c1 for 400ms", "at 2.1s enable 3 for 300ms campaignNow", "at 2.5s kill 1 for 1.5s",

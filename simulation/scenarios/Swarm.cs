@@ -89,7 +89,7 @@ internal static class Swarm
 
     /// <summary>
     /// Adds membership changes during the storm. Any server may be needed for a majority at the end. So all belong to the core, and no
-    /// disk is damaged, except for those that the operator empties.
+    /// disk is corrupt, except for those that the operator empties.
     /// </summary>
     public static Scenario WithOperator(Scenario scenario) => scenario with
     {

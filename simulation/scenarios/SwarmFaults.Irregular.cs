@@ -184,7 +184,7 @@ internal sealed partial class SwarmFaults
             CutOff(at + away, 4 * timeout, FaultTarget.Leader);
     }
 
-    /// <summary>Damages any member, as far as <see cref="FaultAtlas"/> allows it, and makes it read its disk.</summary>
+    /// <summary>Corrupts any member, as far as <see cref="FaultAtlas"/> allows it, and makes it read its disk.</summary>
     private void RotAndRestart(TimeSpan at, ref RandomStream chance)
     {
         var member = AnyMemberOrLeader(ref chance);
@@ -194,7 +194,7 @@ internal sealed partial class SwarmFaults
         Add(For(Lasting(ref chance), at + (isAtEnd ? TimeSpan.FromMilliseconds(1) : Lasting(ref chance)), FaultKind.Kill, member));
     }
 
-    /// <summary>Damages both slots of a tail mark and the journal, so that the member cannot tell how much it has lost.</summary>
+    /// <summary>Corrupts both slots of a tail mark and the journal, so that the member cannot tell how much it has lost.</summary>
     private void LoseTailMark(ref RandomStream chance)
     {
         var (member, at) = (AnyOutsideCore(ref chance), ToMilliseconds(scenario.WarmUp + scenario.Storm * chance.Below(50) / 100));

@@ -142,7 +142,7 @@ internal sealed partial class SwarmFaults
 
     /// <summary>
     /// Cuts a member off so that it misses entries. When it returns, one of the members that have the entries has lost its disk, and the
-    /// others are down (simulation/docs/incidents.md#s-29-empty-disk-with-a-vote, #s-30-one-damaged-block).
+    /// others are down (simulation/docs/incidents.md#s-29-empty-disk-with-a-vote, #s-30-one-corrupt-block).
     /// </summary>
     private void Amnesia(TimeSpan at, ref RandomStream chance)
     {

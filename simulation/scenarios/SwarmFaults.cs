@@ -38,7 +38,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             if (chance.Below(5) == 0)
                 Add(Disturb(AnyTime(ref chance), ref chance) with { Trigger = moment });
         }
-        return Draw().Where(static fault => !fault.IsDamage && fault.Kind != FaultKind.Reconfig);
+        return Draw().Where(static fault => !fault.IsCorruption && fault.Kind != FaultKind.Reconfig);
     }
 
     /// <summary>Draws faults for tests of locks. Only clients fail, mostly lock holders, so no other fault hides a fencing error.</summary>
@@ -198,10 +198,10 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         if (scenario.ChangesMembers)
             Reconfigure();
         if (OutsideCore().Count > 0)
-            DrawDiskDamage();
+            DrawDiskCorruption();
     }
 
-    private void DrawDiskDamage()
+    private void DrawDiskCorruption()
     {
         DrawKind(Faults.Disks, "amnesia", Amnesia, rare: true);
         DrawKind(Faults.Disks, "rot", (at, ref chance) => Add(At(at, FaultKind.Rot, AnyOutsideCore(ref chance)) with

@@ -28,7 +28,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         if (backup.Stage is not (BackupStage.Ready or BackupStage.Failed) || _copied.GetValueOrDefault(server) == backup.Begun)
             return;
         _copied[server] = backup.Begun;
-        if (backup.Stage == BackupStage.Ready && world.Export.IsUnderWay && !member.Disk.Damage.HasHappened)
+        if (backup.Stage == BackupStage.Ready && world.Export.IsUnderWay && !member.Disk.Corruption.HasHappened)
             world.Export.Take(Read(CopyOf(member, backup)));
         else if (backup.Stage == BackupStage.Ready && !member.Disk.HasFailed)
             _backup = CopyOf(member, backup);

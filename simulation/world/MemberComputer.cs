@@ -29,9 +29,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         ClientMemory = new(this);
         _seeds = new(world.Seed, $"server {id}");
         _crashChance = new(world.Seed, $"fate {id}");
-        var damage = new DiskDamage(world.Events, world.Counts, new(world.Seed, $"damage {id}"));
+        var corruption = new DiskCorruption(world.Events, world.Counts, new(world.Seed, $"damage {id}"));
         Disk = new(
-            world.Events, world.Pool, world.Scenario.Disk, world.Counts, damage, new(world.Seed, $"disk {id}"),
+            world.Events, world.Pool, world.Scenario.Disk, world.Counts, corruption, new(world.Seed, $"disk {id}"),
             new(world.Seed, $"disk fate {id}"), this);
         Follower = world.ZooKeeper?.ServerAt(node) is { } source ? new(this, world.ZooKeeper, source) : null;
     }
@@ -134,7 +134,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>Whether the disk has been emptied. Such a member is not healthy, unless a new ensemble has begun.</summary>
     public bool IsWiped { get; private set; }
 
-    /// <summary>Whether the member will not start again, because its disk is too badly damaged or the scenario keeps it down.</summary>
+    /// <summary>Whether the member will not start again, because its disk is too badly corrupted or the scenario keeps it down.</summary>
     public bool IsGivenUp { get; private set; }
 
     /// <summary>The number of servers on this computer that stopped because of an error.</summary>
@@ -217,7 +217,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>Starts the member again, even if it had been given up, unless its disk has a loss that no server could detect.</summary>
     public void BecomeHealthy()
     {
-        IsGivenUp = _hasUndetectableLoss || Disk.Damage.IsUndetectable;
+        IsGivenUp = _hasUndetectableLoss || Disk.Corruption.IsUndetectable;
         _failedStarts = 0;
         Start();
     }
@@ -310,7 +310,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
             LosePower(CrashMode.Tear);
         else
             EndProcess();
-        if (refusesDisk && Disk.Damage.HasHappened)
+        if (refusesDisk && Disk.Corruption.HasHappened)
             Disk.RemoveSetAside();   // the files of an earlier repair may be in the way of the next
         if (failed && ++_failedStarts > World.Scenario.FailedStartsMax)
         {
@@ -324,7 +324,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>Stops the server, but keeps the operating system's cache.</summary>
     private void EndProcess()
     {
-        var isLastBatchAtRisk = _hasRecovered && Disk.Damage.HasRecentMisdirection;
+        var isLastBatchAtRisk = _hasRecovered && Disk.Corruption.HasRecentMisdirection;
         LogPosition? flushed = isLastBatchAtRisk ? Server!.Flushed : null;
         Stop(powered: true);
         Disk.Kill();
@@ -338,9 +338,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     private void LosePower(CrashMode mode)
     {
         Stop(powered: false);
-        _hasUndetectableLoss |= Disk.Damage.IsUndetectable;
+        _hasUndetectableLoss |= Disk.Corruption.IsUndetectable;
         Disk.Crash(mode);
-        _hasUndetectableLoss |= Disk.Damage.IsUndetectable;
+        _hasUndetectableLoss |= Disk.Corruption.IsUndetectable;
         IsGivenUp |= _hasUndetectableLoss;
     }
 

@@ -20,8 +20,8 @@ public sealed class BackupStories
         var backup = Assert.Single(await Backups(release));
 
         await release.AssertRefused("--set restore=wrong", backup);
-        await release.Home.Type("echo nonsense >damaged; kubectl cp damaged backup-files:/backups/damaged");
-        await release.AssertRefused("--set restore=damaged", "/backups/damaged");
+        await release.Home.Type("echo nonsense >corrupt; kubectl cp corrupt backup-files:/backups/corrupt");
+        await release.AssertRefused("--set restore=corrupt", "/backups/corrupt");
         await clients.AssertUndisturbed();
 
         // The timeout of the former ensemble counts.

@@ -76,8 +76,8 @@ internal enum Bug
     [Planted("The reserve", 1, "Persistent znodes may use the reserve.")]
     ReserveOpenToAll,
 
-    [Planted("S-30, Corrupt members", 3, "A member with a damaged journal votes and acknowledges as if it were intact.")]
-    DamageForgotten,
+    [Planted("S-30, Corrupt members", 3, "A member with a corrupt journal votes and acknowledges as if it were intact.")]
+    CorruptionForgotten,
 
     [Planted("S-29, S-68, Disk ids", 3, "A member whose disk was emptied votes and counts under its old identity.")]
     EmptyDiskVotes,
@@ -336,8 +336,8 @@ internal enum Bug
     [Planted("Reconfigurations", 3, "A member starts no election once its removal is in its log, committed or not.")]
     RemovedNeverCampaigns,
 
-    [Planted("Corrupt members", 3, "A damaged member starts an election before its log has reached the repair target.")]
-    DamagedCampaigns,
+    [Planted("Corrupt members", 3, "A corrupt member starts an election before its log has reached the repair target.")]
+    CorruptCampaigns,
 
     [Planted("Outdated disks", 3, "Only a leader checks whether the disk of another member is an older copy.")]
     FollowersAcceptOutdated,
@@ -369,7 +369,7 @@ internal enum Bug
     [Planted("Memory", 3, "A chunk of a large size class gets one block more than a place can address, so values overlap.")]
     LargeBlockOverflows,
 
-    [Planted("Corrupt members", 3, "Further damage during a repair replaces the repair target with an earlier one.")]
+    [Planted("Corrupt members", 3, "Further corruption during a repair replaces the repair target with an earlier one.")]
     RepairTargetLowered,
 
     [Planted("Late hosts", 1, "After a pause, the leader closes sessions before it has read the touches that have arrived.")]
@@ -443,15 +443,15 @@ internal enum Bug
 
     [Planted("Lost targets", 3, "A restart before the first write of a repair makes the repair target unknown.")]
     InterruptedRepairLosesTarget,
-    [Planted("Failed reads", 3, "A snapshot that cannot be read counts as damaged.")]
-    FailedReadIsDamage,
+    [Planted("Failed reads", 3, "A snapshot that cannot be read counts as corrupt.")]
+    FailedReadIsCorruption,
     [Planted("Failed reads", 3, "A start continues without an unreadable segment that it needs.")]
     NeededSegmentSkipped,
     [Planted("Corrupt members", 3, "The superblock keeps its membership when the member takes a snapshot.")]
     MembershipNotInSuperblock,
-    [Planted("Corrupt members", 3, "Recovery ignores a change of the membership that lies behind damage.")]
-    MembershipBehindDamageIgnored,
-    [Planted("Files set aside", 3, "Recovery deletes the files of a damaged folder without setting them aside.")]
+    [Planted("Corrupt members", 3, "Recovery ignores a change of the membership that lies behind corruption.")]
+    MembershipBehindCorruptionIgnored,
+    [Planted("Files set aside", 3, "Recovery deletes the files of a corrupt folder without setting them aside.")]
     NothingSetAside,
     [Planted("Files set aside", 3, "Any entry of a later term lets a member delete the files that it has set aside.")]
     LaterTermDeletesSetAside,
@@ -509,7 +509,7 @@ internal enum Bug
     ReportedTouchIgnored,
     [Planted("Confirmed pongs", 3, "A follower reports a touch again and again, for as long as its connection is open.")]
     ReportsRepeatTouches,
-    [Planted("Corrupt members", 3, "A damaged member waits for an entry that it never had.")]
+    [Planted("Corrupt members", 3, "A corrupt member waits for an entry that it never had.")]
     RepairTargetInflated,
     [Planted("Room in the log", 3, "A member refuses to start with more than four entries that are not known to be committed.")]
     RecoveryRefusesTail,
@@ -579,11 +579,11 @@ internal enum Bug
     LastTruncatedProposalNotTakenBack,
     [Planted("Format versions", 3, "An empty server joins with the newest format version of its program, not that of the ensemble.")]
     JoinerUsesOwnNewestFormat,
-    [Planted("Fault model", 1, "Recovery keeps what it has loaded of a snapshot that turns out to be damaged.")]
+    [Planted("Fault model", 1, "Recovery keeps what it has loaded of a snapshot that turns out to be corrupted.")]
     HalfLoadedStateKept,
     [Planted("Replaced journals", 3, "If recovery finds no segment that counts, it numbers new segments from 1.")]
     SegmentNumbersRestartAfterInstall,
-    [Planted("Torn tail or corruption", 1, "Damage in exactly the last flushed entry is cut as a torn tail.")]
+    [Planted("Torn tail or corruption", 1, "Corruption in exactly the last flushed entry is cut as a torn tail.")]
     LastFlushedEntryCutAsTorn,
     [Planted("Fair queueing", 3, "If the leader's own clients wait when its term ends, they get no turn in its later terms.")]
     OwnTurnFlagSurvivesClear,
@@ -602,7 +602,7 @@ internal enum Bug
     [Planted("Torn tail or corruption", 1, "The flush mark of a segment covers the batch with which it is written.")]
     SegmentMarkAheadOfFlush,
     [Planted("Catching up", 3, "A leader forgets that its snapshot was unreadable, and begins to send it again.")]
-    DamagedSnapshotOfferedAgain,
+    CorruptSnapshotOfferedAgain,
     [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]
     PostponedSyncKeepsNoRound,
     [Planted("Throttled connections", 3, "The server goes on touching the session of a connection that is no longer throttled.")]
@@ -621,9 +621,9 @@ internal enum Bug
     SecondGapStaysLogged,
     [Planted("Confirmation rounds", 3, "The read index is what the leader has applied instead of what it has committed.")]
     ReadIndexFromApplied,
-    [Planted("Corrupt members", 3, "A start that finds no damage clears a repair target that the log has not reached.")]
+    [Planted("Corrupt members", 3, "A start that finds no corruption clears a repair target that the log has not reached.")]
     CleanRestartEndsRepair,
-    [Planted("Corrupt members", 3, "A damaged member never ends its recovery if another one has connected in the meantime.")]
+    [Planted("Corrupt members", 3, "A corrupt member never ends its recovery if another one has connected in the meantime.")]
     LinkStallsRecovery,
     [Planted("Members without a leader", 3, "A member without a leader reports its role and waits anew, and closes no connection.")]
     NewRoleRestartsWait,
@@ -639,12 +639,12 @@ internal enum Bug
     OldMajorityConfirms,
     [Planted("Segments", 3, "Recovery ignores the second copy of a segment header.")]
     SecondHeaderCopyIgnored,
-    [Planted("Corrupt members", 3, "A member that finds damage forgets for whom it has voted.")]
-    DamageForgetsVote,
+    [Planted("Corrupt members", 3, "A member that finds corruption forgets for whom it has voted.")]
+    CorruptionForgetsVote,
     [Planted("Members without a leader", 3, "A member answers a sync on a read-only connection as if a leader had confirmed it.")]
     ReadOnlyAnswersSync,
-    [Planted("Corrupt members", 3, "A damaged member refuses to start, although the others could repair it.")]
-    DamageStopsMember,
+    [Planted("Corrupt members", 3, "A corrupt member refuses to start, although the others could repair it.")]
+    CorruptionStopsMember,
     [Planted("Reconfigurations", 3, "A reconfig changes the data of /zookeeper/config, and keeps its mzxid.")]
     ReconfigKeepsConfigZxid,
     [Planted("Replaced disks", 3, "A reconfig adds a server with the disk id of its last frame, and waits for no answer.")]

@@ -71,7 +71,7 @@ internal sealed partial class BackupPipe : IDisposable
         _drafts.Delete(recursive: true);
     }
 
-    /// <summary>Whether a path leads where standard output does, as after 2&gt;&amp;1. A report there would damage the backup.</summary>
+    /// <summary>Whether a path leads where standard output does, as after 2&gt;&amp;1. A report there would corrupt the backup.</summary>
     private static bool IsStandardOutput(string path) =>
         FileStatus.Of(path) is { } file && FileStatus.Of("/proc/self/fd/1") is { } output && file.Identity == output.Identity;
 

@@ -10,7 +10,7 @@ internal static class FolderHistory
     /// <param name="folder">The data folder.</param>
     /// <param name="logs">The folder of the journal.</param>
     /// <param name="create">Creates the inspection for an attempt.</param>
-    /// <exception cref="StartRefusedException">The folder has no data, or is damaged or incomplete.</exception>
+    /// <exception cref="StartRefusedException">The folder has no data, or is corrupt or incomplete.</exception>
     public static FolderInspection Read(string folder, string logs, Func<FolderInspection> create)
     {
         for (var attempt = 1; ; attempt++)

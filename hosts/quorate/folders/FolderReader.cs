@@ -5,12 +5,12 @@ namespace Quorate.Cli;
 
 /// <summary>Reads a data folder into an <see cref="InspectReport"/>: the content of each file, and the resulting state.</summary>
 /// <remarks>
-/// Damaged parts are listed and skipped. An exception is thrown only if the folder cannot be read at all. Files are read one after the
+/// Corrupt parts are listed and skipped. An exception is thrown only if the folder cannot be read at all. Files are read one after the
 /// other, and only the records to show are kept, so that a large folder fits into the memory of a small machine.
 /// </remarks>
 internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allRecords, bool withTree)
 {
-    /// <summary>How many records at the end of a segment are shown by default. Damaged and torn ones are always shown.</summary>
+    /// <summary>How many records at the end of a segment are shown by default. Corrupt and torn ones are always shown.</summary>
     private const int RecordsShown = 10;
 
     /// <summary>The size of a read. An unreadable sector fails the whole read, so this is also the precision of its offset.</summary>
@@ -19,7 +19,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     // A journal that is known to be in another directory is not lost, so its absence is no corruption.
     private readonly bool _isJournalElsewhere = files.JournalElsewhere is not null;
     private readonly FolderInspection _inspection = new() { AcceptsLoss = files.JournalElsewhere is not null };
-    private readonly List<string> _damage = [];
+    private readonly List<string> _corruption = [];
     private readonly List<string> _notes = [];
 
     public InspectReport Read()
@@ -40,19 +40,19 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var journal = Journal(found, newest, namedSegment: marks.MaxBy(static slot => slot.Sequence)!.Segment);
         var snapshots = Snapshots(found, newest);
         // A missing or truncated segment leaves no corrupt bytes to list.
-        if (_damage.Count == 0 && !_isJournalElsewhere && _inspection.Loss is { } loss)
-            _damage.Add(loss);
+        if (_corruption.Count == 0 && !_isJournalElsewhere && _inspection.Loss is { } loss)
+            _corruption.Add(loss);
         List<string> notes = _isJournalElsewhere ? _notes : [.. _inspection.Notes, .. _notes];
         return new(
-            folder, _damage.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, _damage, notes,
+            folder, _corruption.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, _corruption, notes,
             [.. superblock.Select(View)], [.. marks.Select(View)], journal, snapshots, View(_inspection.State),
             [.. _inspection.Sessions.Select(View)], withTree ? [.. _inspection.Znodes.Select(View)] : null);
     }
 
     private void RecordSlot(string file, int slot, BlockCondition condition)
     {
-        if (condition is BlockCondition.Damaged or BlockCondition.Newer or BlockCondition.Older)
-            _damage.Add($"{file}, slot {slot}: {Word(condition)}.");
+        if (condition is BlockCondition.Corrupt or BlockCondition.Newer or BlockCondition.Older)
+            _corruption.Add($"{file}, slot {slot}: {Word(condition)}.");
     }
 
     private List<SegmentView> Journal(List<(DiskFile File, long Length)> found, SuperblockSlotReport? newest, ulong namedSegment)
@@ -74,16 +74,16 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var report = DataFolderReport.Segment(file.Number, diskId, bytes);
         var header = classifier.ClassifyHeader(report);
         var isOtherVersion = report.Condition is BlockCondition.Newer or BlockCondition.Older;
-        if (header == RecordStatus.Damaged && !isOtherVersion)
-            _damage.Add($"{name}, offset {report.Preamble.CorruptCopyAt ?? 0}: the header is corrupt.");
+        if (header == RecordStatus.Corrupt && !isOtherVersion)
+            _corruption.Add($"{name}, offset {report.Preamble.CorruptCopyAt ?? 0}: the header is corrupt.");
         var statuses = isOtherVersion ? [] : classifier.ClassifyRecords(report);
         var shown = new List<RecordView>();
         for (var i = 0; i < statuses.Length; i++)
         {
             var record = report.Records[i];
-            if (statuses[i] == RecordStatus.Damaged)
-                _damage.Add($"{name}, offset {record.Offset}: {record.Bytes} bytes are corrupt.");
-            if (allRecords || statuses[i] is RecordStatus.Damaged or RecordStatus.Torn || i >= statuses.Length - RecordsShown)
+            if (statuses[i] == RecordStatus.Corrupt)
+                _corruption.Add($"{name}, offset {record.Offset}: {record.Bytes} bytes are corrupt.");
+            if (allRecords || statuses[i] is RecordStatus.Corrupt or RecordStatus.Torn || i >= statuses.Length - RecordsShown)
                 shown.Add(View(record, statuses[i], bytes));
         }
         var condition = isOtherVersion ? Word(report.Condition) : Word(header);
@@ -97,7 +97,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             .ConvertAll(it => Snapshot(it.File, it.Length, RoleOf(it.File.Number, newest)));
         foreach (var pointer in newest?.Snapshots ?? [])
             if (!views.Exists(it => it.Number == pointer.Number))
-                _damage.Add(
+                _corruption.Add(
                     $"{DiskFiles.NameOf(new(DiskFileKind.Snapshot, pointer.Number))} is missing, but the superblock references it.");
         return views;
     }
@@ -115,7 +115,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         {
             var bytes = Chunk(stream, length - offset);
             var chunk = DataFolderReport.Chunk(file.Number, offset, bytes);
-            condition = chunk.Condition == BlockCondition.Valid && chunk.Number != chunks ? BlockCondition.Damaged : chunk.Condition;
+            condition = chunk.Condition == BlockCondition.Valid && chunk.Number != chunks ? BlockCondition.Corrupt : chunk.Condition;
             if (condition != BlockCondition.Valid)
                 break;
             if (chunk.Kind == SnapshotChunkKind.Header)
@@ -129,7 +129,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         }
         var isNamed = role != Unnamed;
         if (isNamed && (condition != BlockCondition.Valid || digest is null))
-            _damage.Add(
+            _corruption.Add(
                 $"{DiskFiles.NameOf(file)}, offset {offset}: chunk {chunks} is {(offset < length ? Word(condition) : "missing")}.");
         var word = condition == BlockCondition.Newer ? Word(condition) : digest is not null && condition == BlockCondition.Valid ? "ok"
             : isNamed ? "corrupt" : "unfinished";
@@ -184,10 +184,10 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     }
 
     /// <summary>A segment is read twice: first its preamble, and then all of it.</summary>
-    private void RecordOnce(string damage)
+    private void RecordOnce(string corruption)
     {
-        if (!_damage.Contains(damage))
-            _damage.Add(damage);
+        if (!_corruption.Contains(corruption))
+            _corruption.Add(corruption);
     }
 
     private static SlotView View(SuperblockSlotReport slot) => new(

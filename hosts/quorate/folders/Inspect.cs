@@ -1,9 +1,9 @@
 namespace Quorate.Cli;
 
-/// <summary>quorate inspect: shows the content of a stopped server's data folder, and checks it for damage.</summary>
+/// <summary>quorate inspect: shows the content of a stopped server's data folder, and checks it for corruption.</summary>
 internal static class Inspect
 {
-    private const int Damaged = 3;
+    private const int Corrupt = 3;
 
     public static Command Command()
     {
@@ -47,7 +47,7 @@ internal static class Inspect
     {
         var backup = BackupFile.Read(path);
         if (backup.Summary is null)
-            return CommandLines.Fail($"{path}, {backup.Refusal}", Damaged);
+            return CommandLines.Fail($"{path}, {backup.Refusal}", Corrupt);
         Console.WriteLine($"Backup {path}");
         BackupReport.Write(backup.Summary);
         Console.WriteLine("No corruption found.");
@@ -65,7 +65,7 @@ internal static class Inspect
             Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
         else
             InspectTables.Write(report);
-        return report.Intact ? 0 : Damaged;
+        return report.Intact ? 0 : Corrupt;
     }
 
     private static void RefuseEmpty(string folder, string logFolder)

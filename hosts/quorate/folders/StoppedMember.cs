@@ -17,7 +17,7 @@ internal static class StoppedMember
     /// <param name="logs">The folder of the journal; null if the operator has not given one.</param>
     /// <param name="acceptsLoss">Whether to return the intact part of a single server's corrupt data.</param>
     /// <exception cref="StartRefusedException">
-    /// There is no state, it is damaged or incomplete, or a server has been started on the folder.
+    /// There is no state, it is corrupt or incomplete, or a server has been started on the folder.
     /// </exception>
     public static FolderInspection Read(string folder, string? logs, bool acceptsLoss = false)
     {

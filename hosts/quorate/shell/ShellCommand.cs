@@ -45,7 +45,7 @@ internal static partial class ShellCommand
     private static async Task<int> Run(RootCommand root, SessionOptions session, ParseResult parsed)
     {
         Terminal.Block(descriptor: 0);
-        InputText.MarkDamage();
+        InputText.MarkCorruption();
         MemberFolder.Shell = parsed;
         // The prompt cannot draw on a terminal without a size, such as a serial console.
         var prompt = Console.IsInputRedirected || Console.WindowWidth == 0 ? null : new ShellPrompt(root);
@@ -67,7 +67,7 @@ internal static partial class ShellCommand
             if (matches.Any(static it => it.Groups["open"].Success))
                 await Console.Error.WriteLineAsync(
                     "quorate: the line has an unclosed quote, so it did not run. Keep each command on one line.");
-            else if (words.Any(InputText.IsDamaged))
+            else if (words.Any(InputText.IsCorrupt))
                 await Console.Error.WriteLineAsync($"quorate: the line is not valid UTF-8, so it did not run. {InputText.Advice}");
             else if (!Console.IsInputRedirected && Encoding.UTF8.GetByteCount(line) == CutLineBytes)
                 await Console.Error.WriteLineAsync(

@@ -175,7 +175,7 @@ internal sealed class HostReporter(
         var obstacle = FindObstacle();
         Problem?[] problems =
         [
-            obstacle ?? FindDamage(),
+            obstacle ?? FindCorruption(),
             .. ports.Select(ProblemOf),
             FindRefusedCertificate(),
             Autopilot?.Problem,
@@ -302,7 +302,7 @@ internal sealed class HostReporter(
     }
 
     /// <summary>Finds what a server does not notice until it starts again.</summary>
-    private Problem? FindDamage()
+    private Problem? FindCorruption()
     {
         if (disk.FindReplaced() is { } replaced)
             return DiskRules.FileReplaced(replaced);

@@ -87,9 +87,9 @@ internal static class DiskRules
         $"A write failed ({failure}), so the server will exit on its next write.",
         "Fix the cause. Restart this server before any other member.");
 
-    public static Problem FileReplaced(string path) => FileDamaged($"{path} was replaced by a copy, which receives no writes");
+    public static Problem FileReplaced(string path) => FileCorrupt($"{path} was replaced by a copy, which receives no writes");
 
-    public static Problem FileTruncated(string path) => FileDamaged($"{path} was truncated by another program");
+    public static Problem FileTruncated(string path) => FileCorrupt($"{path} was truncated by another program");
 
     public static Problem FileMissing(string path) => ProblemKinds.FileMissing.With(
         $"{path} was deleted or moved while the server was using it.",
@@ -105,6 +105,6 @@ internal static class DiskRules
         "If this server is not participating and you have corrected a wrong id, restart it. Otherwise run as the server's user: "
         + $"rm -df {quotedPath} && echo {id} > {quotedPath}");
 
-    private static Problem FileDamaged(string damage) => ProblemKinds.FileCorrupt.With(
-        $"{damage}, so a restart can lose acknowledged writes.", "Take a backup (quorate snapshot) before any restart.");
+    private static Problem FileCorrupt(string corruption) => ProblemKinds.FileCorrupt.With(
+        $"{corruption}, so a restart can lose acknowledged writes.", "Take a backup (quorate snapshot) before any restart.");
 }

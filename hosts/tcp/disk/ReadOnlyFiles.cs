@@ -2,7 +2,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>
 /// A member's files, read-only. Requests that would change a file fail. An error in reading throws <see cref="StartRefusedException"/>, so
-/// that no command reports it as damage.
+/// that no command reports it as corruption.
 /// </summary>
 internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
 {

@@ -226,7 +226,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         }
         catch (Exception)
         {
-            Break(buffer);   // after a damaged record, the TLS library throws types of its own
+            Break(buffer);   // after a corrupt record, the TLS library throws types of its own
         }
     }
 

@@ -47,7 +47,7 @@ internal static partial class TlsFiles
             };
             return all.Count > 0 ? Readable(all, isOwn: wantsKey) : throw new FormatException("the file has no certificate");
         }
-        catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a damaged file, some with a stack trace
+        catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a corrupt file, some with a stack trace
         {
             throw new StartRefusedException($"{key}.location={path}: {e.Message.Split('\n')[0].TrimEnd('.')}."
                 + (e is UnauthorizedAccessException ? $" It must be a file that the user {FolderAccess.UserName} can read." : ""), e);

@@ -41,7 +41,7 @@ internal class TlsTransport(Socket socket, SslStream stream, WorkerThreads? send
         }
         catch (Exception e) when (!IsEnd(e))
         {
-            // The time is up, or the TLS library refuses to send: it does after a damaged record and during a renegotiation.
+            // The time is up, or the TLS library refuses to send: it does after a corrupt record and during a renegotiation.
             Dispose();
         }
         catch (Exception e) when (IsEnd(e))

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Importing;
 /// <param name="Remedy">What the operator can do.</param>
 internal sealed record ImportError(string File, long? Offset, string What, string Remedy)
 {
-    /// <summary>The advice for damaged files.</summary>
+    /// <summary>The advice for corrupt files.</summary>
     public const string AnotherCopy = "Restore the file from a backup, or import another member's data directory.";
 
     /// <summary>The advice for files that have a name like ZooKeeper's but another content.</summary>

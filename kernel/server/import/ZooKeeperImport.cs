@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Importing;
 /// its bytes.
 /// </summary>
 /// <remarks>
-/// The import uses the newest undamaged snapshot and every transaction after it. Like ZooKeeper it skips a damaged newer snapshot, but it
+/// The import uses the newest intact snapshot and every transaction after it. Like ZooKeeper it skips a corrupt newer snapshot, but it
 /// reports that, and the logs must then reach at least as far as that snapshot did. No content of the files causes an exception.
 /// </remarks>
 internal sealed class ZooKeeperImport
@@ -13,7 +13,7 @@ internal sealed class ZooKeeperImport
     private readonly ZooKeeperFolder _folder;
     private readonly ImportOptions _options;
     private readonly List<string> _notes = [];
-    private readonly List<Zxid> _damagedSnapshots = [];
+    private readonly List<Zxid> _corruptSnapshots = [];
     private Queue<ZooKeeperFile> _queue;
     private ZooKeeperState? _state;
     private Zxid _snapshotZxid;
@@ -102,21 +102,21 @@ internal sealed class ZooKeeperImport
     {
         if (!ZooKeeperSnapshot.TryRead(file.Name, bytes, out var snapshot, out var unreadable))
         {
-            SkipDamagedSnapshot(file, unreadable);
+            SkipCorruptSnapshot(file, unreadable);
             return;
         }
         _state = new(snapshot, file.Zxid, _options.IgnoreDigests);
         if (_state.Flaw is { } flaw)
-            SkipDamagedSnapshot(file, flaw);
+            SkipCorruptSnapshot(file, flaw);
         else
             BeginReplay(file);
     }
 
-    private void SkipDamagedSnapshot(ZooKeeperFile file, ImportError flaw)
+    private void SkipCorruptSnapshot(ZooKeeperFile file, ImportError flaw)
     {
         _state = null;
         _firstError ??= flaw;
-        _damagedSnapshots.Add(file.Zxid);
+        _corruptSnapshots.Add(file.Zxid);
         _notes.Add($"{flaw} Using an older snapshot and the later logs instead.");
     }
 
@@ -127,7 +127,7 @@ internal sealed class ZooKeeperImport
         _queue = new(_folder.LogsAfter(file.Zxid));
         if (_firstError is null)
             return;
-        _state!.RequireEveryTransaction(_damagedSnapshots);
+        _state!.RequireEveryTransaction(_corruptSnapshots);
         if (!_queue.TryPeek(out var first))
             return;
         // The first log of a new ensemble begins an epoch, and follows a snapshot that no transaction has led to.

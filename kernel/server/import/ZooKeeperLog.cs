@@ -26,7 +26,7 @@ internal readonly ref struct LogRecord
 /// <remarks>
 /// A log ends with the zeros of preallocated space, at the end of the file, or with a record that was being written when the machine
 /// stopped. Such a last record was never acknowledged and is skipped, with a <see cref="Note"/>. Only the last record can be torn. If a
-/// complete record follows, the file is damaged, and the rest must not be dropped silently.
+/// complete record follows, the file is corrupt, and the rest must not be dropped silently.
 /// </remarks>
 /// <param name="file">The name of the log.</param>
 /// <param name="bytes">Its bytes.</param>
@@ -127,7 +127,7 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
         var isIntact = entry.Length == frame.Length && frame.Checksum == Adler32.Of(entry.Span);
         if (!isIntact || entry.Length < TxnHeader.Length)
         {
-            ReportDamage(isIntact ? "it is too short for a transaction" : "its checksum does not match", IsPadding(frame.End + 1));
+            ReportCorruption(isIntact ? "it is too short for a transaction" : "its checksum does not match", IsPadding(frame.End + 1));
             return false;
         }
         _current = (start + _at, TxnHeader.Of(entry.Span), entry);
@@ -140,9 +140,9 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
     {
         var isLast = frame.Length < 0 || IsPadding(frame.End);
         if (frame.Length < 0 || EndsElsewhere(frame))
-            ReportDamage("its length is wrong", isLast && !ContainsRecord(_at));
+            ReportCorruption("its length is wrong", isLast && !ContainsRecord(_at));
         else if (!isLast)
-            ReportDamage("it does not end where its length says", isLast: false);
+            ReportCorruption("it does not end where its length says", isLast: false);
         else
             HandleTornRecord();
     }
@@ -167,12 +167,12 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
     private void HandleTornRecord()
     {
         if (ContainsRecord(_at))
-            ReportDamage("it is empty or truncated, although complete records follow", isLast: false);
+            ReportCorruption("it is empty or truncated, although complete records follow", isLast: false);
         else
             Note = Invariantly($"{file} ends at byte {_at} with an incomplete record. It was never acknowledged and is not imported.");
     }
 
-    private void ReportDamage(string how, bool isLast)
+    private void ReportCorruption(string how, bool isLast)
     {
         var cut = isLast
             ? " This is the last record. If the machine stopped while it was being written, it was never acknowledged, "

@@ -18,7 +18,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     private Zxid _requiredZxid;     // the replay must reach it, because a file of the folder refers to it
     private Zxid _previous;         // the zxid of the last record that was read
     private long _newestStatZxid;   // the newest zxid in a Stat of the snapshot
-    private List<Zxid> _damagedSnapshots = [];
+    private List<Zxid> _corruptSnapshots = [];
 
     /// <summary>Creates the state in a snapshot, or that of a server without any transactions.</summary>
     /// <param name="snapshot">The snapshot, or null.</param>
@@ -82,11 +82,11 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     /// Requires consecutive zxids within each log too. ZooKeeper skips a zxid there when it refuses a malformed multi. But it also
     /// continues the same log after it has received a snapshot, and that snapshot may not be the one that was loaded.
     /// </summary>
-    /// <param name="damagedSnapshots">The zxids of the newer snapshots that could not be loaded. The logs must lead through each.</param>
-    public void RequireEveryTransaction(List<Zxid> damagedSnapshots)
+    /// <param name="corruptSnapshots">The zxids of the newer snapshots that could not be loaded. The logs must lead through each.</param>
+    public void RequireEveryTransaction(List<Zxid> corruptSnapshots)
     {
-        _damagedSnapshots = damagedSnapshots;
-        damagedSnapshots.ForEach(Require);
+        _corruptSnapshots = corruptSnapshots;
+        corruptSnapshots.ForEach(Require);
     }
 
     /// <summary>Applies the next record of the log. Skips records that the snapshot certainly contains.</summary>
@@ -99,9 +99,9 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         _previous = zxid;
         if (zxid <= LastZxid)
             return null;
-        if ((record.Number == 1 || _damagedSnapshots.Count > 0) && !Follows(zxid, LastZxid))
+        if ((record.Number == 1 || _corruptSnapshots.Count > 0) && !Follows(zxid, LastZxid))
             return GapError(record);
-        if (SkipsDamagedSnapshot(zxid))
+        if (SkipsCorruptSnapshot(zxid))
             return record.Error($"it continues a corrupt snapshot, and the logs before it end at {LastZxid}", ImportError.AnotherCopy);
         Tree.Sweep();
         if (!_replay.TryApply(record.Transaction, out var digest))
@@ -183,11 +183,11 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     private void Require(Zxid zxid) => _requiredZxid = zxid > _requiredZxid ? zxid : _requiredZxid;
 
     /// <summary>
-    /// Whether a damaged snapshot lies before the next transaction. Such a snapshot came from a leader, and no log has its content.
+    /// Whether a corrupt snapshot lies before the next transaction. Such a snapshot came from a leader, and no log has its content.
     /// </summary>
-    private bool SkipsDamagedSnapshot(Zxid next)
+    private bool SkipsCorruptSnapshot(Zxid next)
     {
-        foreach (var snapshot in _damagedSnapshots)
+        foreach (var snapshot in _corruptSnapshots)
             if (LastZxid < snapshot && snapshot < next)
                 return true;
         return false;

@@ -40,7 +40,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     /// <summary>Why the logs do not continue what was read, so that the import has to start again; null while they do.</summary>
     public string? Interruption { get; private set; }
 
-    /// <summary>The damage in a log that ZooKeeper no longer writes; null if none was found.</summary>
+    /// <summary>The corruption in a log that ZooKeeper no longer writes; null if none was found.</summary>
     public ImportError? Error { get; private set; }
 
     /// <summary>Whether ZooKeeper no longer writes the log that is being read.</summary>

@@ -41,7 +41,7 @@ internal sealed class FolderExport
     }
 
     /// <summary>Exports the data folder of a stopped member.</summary>
-    /// <param name="folder">A complete inspection that found no damage. The export changes its state.</param>
+    /// <param name="folder">A complete inspection that found no corruption. The export changes its state.</param>
     /// <param name="now">The wall clock.</param>
     public FolderExport(FolderInspection folder, WallTime now)
         : this(folder.Machine, folder.NewestTerm, now, isFinal: true, folder.IsComplete)

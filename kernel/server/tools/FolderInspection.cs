@@ -33,7 +33,7 @@ internal readonly record struct SessionReport(SessionId Id, int TimeoutMilliseco
 internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
 
 /// <summary>Recovers the state of a data folder as a server would, without changing the folder.</summary>
-/// <remarks>A damaged folder has a state if that can be rebuilt up to the damage. It shows the operator what would remain.</remarks>
+/// <remarks>A corrupt folder has a state if that can be rebuilt up to the corruption. It shows the operator what would remain.</remarks>
 internal sealed class FolderInspection : IRecoverySink
 {
     private readonly Recovery _recovery;
@@ -65,7 +65,7 @@ internal sealed class FolderInspection : IRecoverySink
     public bool AcceptsLoss { get; init; }
 
     /// <summary>Which entries the journal has lost, as a text for operators; null if it has lost none.</summary>
-    public string? Loss => _recovery.Damage?.Text;
+    public string? Loss => _recovery.Corruption?.Text;
 
     /// <summary>Which entry cannot be applied, and the way out; null if there is none. The folder has no state then.</summary>
     public string? FailedEntry { get; private set; }
@@ -74,7 +74,9 @@ internal sealed class FolderInspection : IRecoverySink
     public bool IsDone => _recovery.Result != RecoveryResult.Reading;
 
     /// <summary>Why a server could not start on the folder, or why it lacks the target zxid: position and remedy. Otherwise null.</summary>
-    /// <remarks>Damage after the target does not count. The end of a journal can also look damaged while its member writes it.</remarks>
+    /// <remarks>
+    /// Corruption after the target does not count. The end of a journal can also look corrupt while its member writes it.
+    /// </remarks>
     public string? Refusal => IsAtTarget ? null : FailedEntry ?? _recovery.Refusal ?? DescribeMissedTarget();
 
     private bool IsAtTarget => HasState && _hasContent && Machine.Zxid == _target;
@@ -94,7 +96,7 @@ internal sealed class FolderInspection : IRecoverySink
         Machine.AppliedIndex, Machine.AppliedTerm, Machine.Zxid, Machine.Digest, Machine.Tree.Count, Machine.Tree.EphemeralCount,
         Machine.Sessions.Count, Machine.Tree.Bytes);
 
-    private bool HasState => _isWhole && (_hasContent || _recovery.Result is RecoveryResult.Recovered or RecoveryResult.Damaged);
+    private bool HasState => _isWhole && (_hasContent || _recovery.Result is RecoveryResult.Recovered or RecoveryResult.Corrupt);
 
     /// <summary>Starts the inspection. The effects only list and read files.</summary>
     public void Begin(Effects effects) => _reader.Begin(effects);

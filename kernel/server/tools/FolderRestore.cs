@@ -42,7 +42,7 @@ internal sealed class FolderRestore
     /// <summary>When the new ensemble may start, and which sessions end; null if the restore is refused.</summary>
     public Cutover? Cutover { get; }
 
-    /// <summary>Why the backup cannot be restored although it is undamaged; null if it can.</summary>
+    /// <summary>Why the backup cannot be restored although it is intact; null if it can.</summary>
     public string? Refusal { get; }
 
     /// <summary>Whether the new folder is complete and durable.</summary>

@@ -56,7 +56,7 @@ internal sealed class ZnodeHistory(string path)
         Events.Sort(static (a, b) => a.Zxid != b.Zxid ? a.Zxid.Value.CompareTo(b.Zxid.Value) : string.CompareOrdinal(a.Path, b.Path));
     }
 
-    /// <summary>Drops all events, because the snapshot with which the history began is damaged.</summary>
+    /// <summary>Drops all events, because the snapshot with which the history began is corrupt.</summary>
     public void Clear()
     {
         Events.Clear();

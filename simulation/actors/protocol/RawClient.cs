@@ -80,10 +80,10 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
                 SendRequest(_requests.SetWatches(Random, Seen));
                 break;
             case < 17:
-                SendDamaged(_requests.SetWatches(Random, Seen));
+                SendCorrupt(_requests.SetWatches(Random, Seen));
                 break;
             case < 80:
-                SendDamaged(request);
+                SendCorrupt(request);
                 break;
             default:
                 SendRequest(request);
@@ -91,7 +91,7 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
         }
     }
 
-    private void SendDamaged(Request request)
+    private void SendCorrupt(Request request)
     {
         const int MultiHeaderBytes = 9;
         var (op, record) = (request.Op, RequestWriter.RecordOf(request));

@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of convergence. In the calm phase a healthy connected majority comes to rest, whatever the other members do: it has a
 /// leader, its clients have their replies, and its members have applied the same entries. In the healed phase all members do. Only proven
-/// damage to committed data excuses them.
+/// corruption of committed data excuses them.
 /// </summary>
 internal sealed class Rest(World world) : Checker
 {

@@ -3,17 +3,17 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of deletions: a member never deletes its last copy of anything (kernel/docs/design/storage.md#files-set-aside). After a
 /// failed read, a start changes nothing and does not succeed, unless the file is a segment that the snapshot contains. A member with a
-/// damaged disk deletes a file only if it has set a copy aside, or holds the committed entries of the file elsewhere. It deletes a copy
-/// only if it holds all entries of the damaged folder again, in the same history. The only voter of an ensemble begins no repair.
+/// corrupt disk deletes a file only if it has set a copy aside, or holds the committed entries of the file elsewhere. It deletes a copy
+/// only if it holds all entries of the corrupt folder again, in the same history. The only voter of an ensemble begins no repair.
 /// </summary>
 /// <remarks>
 /// The checker reads the bytes that a disk has reported as flushed, and compares them with the committed log. A server can know no more:
 /// a restart reveals corruption, but a file whose flush lied reads back intact until the power fails. <see cref="DiskFirst"/> checks the
-/// deletions on disks without damage.
+/// deletions on disks without corruption.
 /// </remarks>
 internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 {
-    private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];     // by id: a damaged disk at the last start
+    private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];     // by id: a corrupt disk at the last start
     private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];   // the ends of the folders set aside
     private readonly bool[] _lacksFile = new bool[byte.MaxValue + 1];   // by id: whether the last start failed to read a needed file
     private LogIndex _applied;
@@ -24,7 +24,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
     {
         var disk = world.Members[world.NodeOf(member)].Disk;
         _lacksFile[member.Value] = false;
-        _found[member.Value] = disk.Damage.HasHappened ? DurableLog.AsReported(disk) : null;
+        _found[member.Value] = disk.Corruption.HasHappened ? DurableLog.AsReported(disk) : null;
         if (_setAside[member.Value] is not null && !disk.Files.Any(static file => file.Name.IsSetAside && file.Length > 0))
             _setAside[member.Value] = null;
     }
@@ -94,7 +94,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 
     private void Deletes(MemberComputer member, DurableLog found, DiskFile file)
     {
-        if (!member.IsReading && member.Disk.Damage.IsUndetected)
+        if (!member.IsReading && member.Disk.Corruption.IsUndetected)
             return;
         var contained = found.ProvenRecords.Where(record => file == new DiskFile(DiskFileKind.Journal, record.Segment))
             .Select(static record => record.Entry).LastOrDefault(entry => log.IsCommitted(entry) == true);
@@ -107,7 +107,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 
     private void DeletesCopy(MemberComputer member, DiskFile file)
     {
-        if (_setAside[member.Id.Value] is not { } ends || member.Disk.Damage.IsUndetected)
+        if (_setAside[member.Id.Value] is not { } ends || member.Disk.Corruption.IsUndetected)
             return;
         var disk = DurableLog.AsReported(member.Disk);
         foreach (var end in ends.Where(end => !Holds(disk, end)))

@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
-/// member whose disk was never damaged finds no loss, however it crashed. What a start counts as flushed survives a loss of power.
+/// member whose disk was never corrupted finds no loss, however it crashed. What a start counts as flushed survives a loss of power.
 /// </summary>
 internal sealed class RecoveryRule(World world) : MemberChecker
 {

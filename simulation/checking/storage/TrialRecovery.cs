@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Checking;
 /// report a loss in place of entries only if the bit has destroyed one, and may refuse to start only if it is alone.
 /// </summary>
 /// <remarks>
-/// The world does not notice a trial. So a trial can damage any file of any member, which <see cref="FaultAtlas"/> cannot allow, and it
+/// The world does not notice a trial. So a trial can corrupt any file of any member, which <see cref="FaultAtlas"/> cannot allow, and it
 /// needs no crash at the right moment. Some trials follow a start that a disk error has ended, or find files of another release or history.
 /// </remarks>
 internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker, IDiskOwner
@@ -38,8 +38,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         var sound = DurableLog.Of(member.Disk);
         var files = CopyOf(member);
         var required = flushed < raft.Committed ? flushed : raft.Committed;
-        (var damage, _seed) = (FlipBit(sound, files), _chance.Next());
-        Try(member, files, damage, () => CheckStart(member, IsWhole(sound), required));
+        (var corruption, _seed) = (FlipBit(sound, files), _chance.Next());
+        Try(member, files, corruption, () => CheckStart(member, IsWhole(sound), required));
         var kind = Swarm.Pick(ref _rare, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark);
         var isNeeded = kind == DiskFileKind.Journal ? !sound.IsInSnapshot(sound.Last.Index)
             : kind != DiskFileKind.Snapshot || sound.NamedSnapshots.Count > 0;
@@ -48,7 +48,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         switch (_rare.Below(16))
         {
             case < 2:
-                Try(member, files, $"{damage}, after a failed start", () => CheckStart(member, IsWhole(sound), required, isSecond: true));
+                Try(member, files, $"{corruption}, after a failed start",
+                    () => CheckStart(member, IsWhole(sound), required, isSecond: true));
                 break;
             case 2 when isNeeded && Reseal(files = CopyOf(member), kind, version):
                 Try(member, files, $" with a {kind} of format version {version}", () => Start(member) ? "accepts it."
@@ -110,7 +111,7 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         var end = bytes.AsSpan().LastIndexOfAnyExcept((byte)0);
         var at = Swarm.Pick(ref _chance, Math.Max(0, end - _chance.Below(EndBytes)), _chance.Below(bytes.Length));
         if (kind == DiskFileKind.Journal && at < SegmentHeader.RecordsAt)
-            at = DiskDamage.AnyUsedByteOfPreamble(ref _chance) % bytes.Length;
+            at = DiskCorruption.AnyUsedByteOfPreamble(ref _chance) % bytes.Length;
         if (kind == DiskFileKind.Journal && !sound.IsProven(name.Number, at / SimFile.SectorBytes))
             return "";   // no server could tell it from a torn tail
         bytes[at] ^= (byte)(1 << _chance.Below(8));

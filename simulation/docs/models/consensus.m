@@ -1,4 +1,4 @@
--- Raft with joint consensus, disk ids, the repair of damaged members and touch reports. ../specification.md explains it.
+-- Raft with joint consensus, disk ids, the repair of corrupt members and touch reports. ../specification.md explains it.
 
 const
   -- The size of the world.
@@ -9,7 +9,7 @@ const
   Entries: 3;
   Writes: 0;                -- how often each of these four events may happen
   Wipes: 0;
-  Damages: 0;
+  Corruptions: 0;
   LostTargets: 0;
   Reports: false;           -- whether a server may send a touch report
 
@@ -19,9 +19,9 @@ const
   OneChangeAtATime: true;   -- a membership is committed before the next is appended
   CheckDiskIds: true;        -- votes and acknowledgements under another disk id do not count
   DiskIdInTwoSteps: true;    -- a voter loses its disk id before it gets another
-  VoteByTarget: true;       -- a damaged member votes as if its log ended at its repair target
+  VoteByTarget: true;       -- a corrupt member votes as if its log ended at its repair target
   LostAbstains: true;       -- a member that lost its repair target does not vote
-  IntactCandidates: true;   -- a damaged member starts no election
+  IntactCandidates: true;   -- a corrupt member starts no election
   ReportByQuorum: true;     -- a report needs no round only if its sender and the leader are a quorum,
   ReportJoint: true;        -- also of the outgoing voters,
   ReportDiskId: true;       -- by the disk id in the report,
@@ -51,7 +51,7 @@ var
   term: array [Server] of Term;
   voted: ServerSet;
   diskId: array [Server] of DiskId;
-  health: array [Server] of enum { intact, damaged, lostTarget };
+  health: array [Server] of enum { intact, corrupt, lostTarget };
   target: array [Server] of Position;
 
   -- The roles, and the answers that were sent to each candidate and leader. These may be counted at any later time.
@@ -131,7 +131,7 @@ end;
 function MayVote(s: Server; c: Server): boolean; begin
   return role[c] = candidate & (term[s] < term[c] | (term[s] = term[c] & !voted[s]))
     & Reaches(last[c], last[s])
-    & (health[s] = damaged & VoteByTarget -> Reaches(last[c], target[s]))
+    & (health[s] = corrupt & VoteByTarget -> Reaches(last[c], target[s]))
     & (health[s] != lostTarget | !LostAbstains);
 end;
 procedure Vote(s: Server; c: Server); begin
@@ -180,7 +180,7 @@ end;
 
 procedure Store(s: Server; t: Term; i: Index); begin
   Locate(last[s], t, i);
-  if health[s] = damaged & Reaches(last[s], target[s]) then health[s] := intact; clear target[s]; end;
+  if health[s] = corrupt & Reaches(last[s], target[s]) then health[s] := intact; clear target[s]; end;
 end;
 
 -- A follower takes the log of the leader of t up to i and acknowledges it. It truncates only entries that conflict.
@@ -214,19 +214,19 @@ procedure Wipe(s: Server); begin
 end;
 
 -- A server restarts without the entries after i. Its term and vote survive.
-procedure Damage(s: Server; i: Index); begin
+procedure Corrupt(s: Server; i: Index); begin
   StepDown(s);
-  if health[s] = intact then health[s] := damaged; target[s] := last[s]; end;
+  if health[s] = intact then health[s] := corrupt; target[s] := last[s]; end;
   if health[s] = lostTarget then clear target[s]; end;
   Store(s, last[s].term, i);
 end;
 
 -- The same, but the server cannot tell where its log ended.
-procedure LoseTarget(s: Server; i: Index); begin health[s] := lostTarget; Damage(s, i); end;
+procedure LoseTarget(s: Server; i: Index); begin health[s] := lostTarget; Corrupt(s, i); end;
 
 -- Repair without a leader: entries come from a log that contains the target, or is committed that far.
 function MayFetch(s: Server; t: Term; i: Index): boolean; begin
-  return health[s] = damaged & i > last[s].index & Contains(t, last[s])
+  return health[s] = corrupt & i > last[s].index & Contains(t, last[s])
     & ((Contains(t, target[s]) & i <= target[s].index) | (target[s].index <= sent[t].commit & i <= sent[t].commit));
 end;
 procedure Fetch(s: Server; t: Term; i: Index); begin Store(s, t, i); LearnTerm(s, last[s].term); end;
@@ -275,12 +275,12 @@ invariant "no later leader before a confirmed report"
 
 -- Search --------------------------------------------------------------------------------------------------------------
 
-var writes: 0..Writes; wipes: 0..Wipes; damages: 0..Damages; lostTargets: 0..LostTargets;
+var writes: 0..Writes; wipes: 0..Wipes; corruptions: 0..Corruptions; lostTargets: 0..LostTargets;
 
 procedure TryAppend(s: Server; m: Membership); begin if MayAppend(s, m) then Append(s, m); end; end;
 
 startstate "server 1 leads, and all founders hold its first entry" begin
-  Init(); writes := 0; wipes := 0; damages := 0; lostTargets := 0;
+  Init(); writes := 0; wipes := 0; corruptions := 0; lostTargets := 0;
   Campaign(1, 1);
   for s: 2..Founders do Vote(s, 1); end;
   Lead(1); Append(1, InForce(1));
@@ -307,7 +307,7 @@ ruleset s: Server do
   rule "wipe" wipes < Wipes ==> begin wipes := wipes + 1; Wipe(s); end;
   ruleset i: 1..Entries do
     rule "commit" MayCommit(s, i) ==> begin Commit(s, i); end;
-    rule "damage" damages < Damages & i <= last[s].index ==> begin damages := damages + 1; Damage(s, i - 1); end;
+    rule "corruption" corruptions < Corruptions & i <= last[s].index ==> begin corruptions := corruptions + 1; Corrupt(s, i - 1); end;
     rule "lose target" lostTargets < LostTargets & i <= last[s].index ==> begin
       lostTargets := lostTargets + 1; LoseTarget(s, i - 1);
     end;

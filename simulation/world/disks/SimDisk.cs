@@ -15,7 +15,7 @@ internal interface IDiskOwner
 /// flush that began later has ended. The disk survives its servers.
 /// </summary>
 internal sealed class SimDisk(
-    EventQueue events, BytePool pool, DiskPlan plan, FaultCounts counts, DiskDamage damage,
+    EventQueue events, BytePool pool, DiskPlan plan, FaultCounts counts, DiskCorruption corruption,
     RandomStream timing, RandomStream chance, IDiskOwner owner) : IEventTarget
 {
     private const int FileEntryBytes = 17;
@@ -63,13 +63,13 @@ internal sealed class SimDisk(
     public bool HasFailedFlush { get; private set; }
 
     /// <summary>Whether data that was reported as flushed may be gone. A request that reports its failure destroys no such data.</summary>
-    public bool MayHaveLostData => _wasReverted || Damage.HasHappened;
+    public bool MayHaveLostData => _wasReverted || Corruption.HasHappened;
 
     /// <summary>Whether the current server has a reason to stop: one of its changes has failed, or the disk may have lost data.</summary>
     public bool HasFailed => _hasFailedChange || MayHaveLostData;
 
-    /// <summary>The injected damage to flushed data.</summary>
-    public DiskDamage Damage { get; } = damage;
+    /// <summary>The injected corruption of flushed data.</summary>
+    public DiskCorruption Corruption { get; } = corruption;
 
     /// <summary>Whether a crash now could lose data.</summary>
     public bool HasUnflushed => _open.Count > 0 || _files.Exists(static file => file.Unflushed > 0);
@@ -188,7 +188,7 @@ internal sealed class SimDisk(
             unflushed += file.Unflushed;
             var lostInFile = file.Crash(mode, ref _chance);
             if (lostInFile > 0)
-                Damage.Lost(file);
+                Corruption.Lost(file);
             lost += lostInFile;
         }
         if (lost > 0)
@@ -203,7 +203,7 @@ internal sealed class SimDisk(
         _files.Clear();
         _byName.Clear();
         (_deleted, _isInOrder) = (0, true);
-        Damage.Wiped();
+        Corruption.Wiped();
     }
 
     /// <summary>Returns the data that the disk would have after a loss of power.</summary>
@@ -327,10 +327,10 @@ internal sealed class SimDisk(
         {
             case EffectKind.DiskWrite:
                 file ??= Create(request.Place.File);
-                var offset = Damage.OffsetOf(request.Place, file);
+                var offset = Corruption.OffsetOf(request.Place, file);
                 file.Write(offset, request.Bytes.Span);
                 break;
-            case EffectKind.DiskFlush when !Damage.Lies(file):
+            case EffectKind.DiskFlush when !Corruption.Lies(file):
                 file?.Flush();
                 Snapshots += request.Place.File.Kind == DiskFileKind.Snapshot ? 1 : 0;
                 TriggerCue(FaultCue.After, request.Place.File.Kind);

@@ -179,7 +179,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void A_member_that_knows_its_damage_is_repaired()
+    public void A_member_that_knows_its_corruption_is_repaired()
     {
         var world = Written();
         var disk = world[3].Saved;

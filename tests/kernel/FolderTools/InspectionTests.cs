@@ -49,9 +49,9 @@ public class InspectionTests
         Assert.Empty(inspection.Znodes);
     }
 
-    /// <summary>With any damaged sector, the inspection refuses a folder exactly if a start does, and throws no exception.</summary>
+    /// <summary>With any corrupt sector, the inspection refuses a folder exactly if a start does, and throws no exception.</summary>
     [Fact]
-    public void Damage_is_reported_as_a_start_would_report_it()
+    public void Corruption_is_reported_as_a_start_would_report_it()
     {
         var history = ServerWithHistory();
         history.Disk.Kill();
@@ -59,10 +59,10 @@ public class InspectionTests
             .SelectMany(file => Enumerable.Range(0, history.Disk[file.Kind, file.Number].Length / CrashingDisk.SectorBytes + 1)
                 .Select(sector => (file.Kind, file.Number, Sector: sector)))
             .ToArray();
-        Gen.Int[0, sectors.Length - 1].Array[1, 2].Sample(damaged =>
+        Gen.Int[0, sectors.Length - 1].Array[1, 2].Sample(corrupt =>
         {
             var disk = history.Disk.Copy();
-            foreach (var (kind, number, sector) in damaged.Select(at => sectors[at]))
+            foreach (var (kind, number, sector) in corrupt.Select(at => sectors[at]))
                 disk.Flip(kind, number, sector);
             var inspection = Inspect(disk);
             var world = new SoloWorld(SmallSegments, disk: disk).Start();
@@ -75,7 +75,7 @@ public class InspectionTests
     }
 
     [Fact]
-    public void The_state_before_a_damaged_record_is_shown()
+    public void The_state_before_a_corrupt_record_is_shown()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -91,11 +91,11 @@ public class InspectionTests
         var statuses = Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1));
         Assert.Equal(records.Count, statuses.Length);
         Assert.Equal(records.Count - 5, Array.FindIndex(statuses, classifier => classifier != RecordStatus.Valid));
-        Assert.Equal(RecordStatus.Damaged, Assert.Single(statuses, classifier => classifier != RecordStatus.Valid));
+        Assert.Equal(RecordStatus.Corrupt, Assert.Single(statuses, classifier => classifier != RecordStatus.Valid));
     }
 
     [Fact]
-    public void A_torn_tail_is_no_damage_and_is_superseded_after_the_next_start()
+    public void A_torn_tail_is_not_corruption_and_is_superseded_after_the_next_start()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -111,7 +111,7 @@ public class InspectionTests
         Assert.Null(inspection.Refusal);
         Assert.NotNull(inspection.TornAt);
         Assert.Contains(RecordStatus.Torn, Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1)));
-        Assert.DoesNotContain(RecordStatus.Damaged, Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1)));
+        Assert.DoesNotContain(RecordStatus.Corrupt, Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1)));
 
         world.SlowDisk = false;
         world.Start();
@@ -121,7 +121,7 @@ public class InspectionTests
         Assert.Null(inspection.TornAt);
         var statuses = Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1));
         Assert.Equal(RecordStatus.Superseded, statuses[^1]);
-        Assert.DoesNotContain(RecordStatus.Damaged, statuses);
+        Assert.DoesNotContain(RecordStatus.Corrupt, statuses);
     }
 
     [Fact]

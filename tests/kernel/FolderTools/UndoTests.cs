@@ -82,7 +82,7 @@ public sealed class UndoTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Damage_before_a_snapshot_or_after_the_zxid_does_not_matter(bool hasOlderSnapshot)
+    public void Corruption_before_a_snapshot_or_after_the_zxid_does_not_matter(bool hasOlderSnapshot)
     {
         var world = SoloWorld.Serving();
         var client = world.Client();

@@ -60,7 +60,7 @@ public sealed class GapTests
     }
 
     [Theory, InlineData("snapshot.9", true), InlineData("snapshot.100000000", true), InlineData("snapshot.9", false)]
-    public void A_damaged_snapshot_from_a_leader_is_not_skipped_although_the_next_log_begins_an_epoch(string name, bool hasOlderLog)
+    public void A_corrupt_snapshot_from_a_leader_is_not_skipped_although_the_next_log_begins_an_epoch(string name, bool hasOlderLog)
     {
         (string, byte[])[] older = hasOlderLog ? [("log.1", Log(1, 5))] : [];
         var import = Import([("snapshot.0", Snapshot()), .. older, (name, [1]), ("log.100000001", Log(NextEpoch + 1, NextEpoch + 3))]);

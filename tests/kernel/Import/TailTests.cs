@@ -49,7 +49,7 @@ public class TailTests
     }
 
     [Fact]
-    public void A_damaged_record_is_an_error_once_ZooKeeper_has_ended()
+    public void A_corrupt_record_is_an_error_once_ZooKeeper_has_ended()
     {
         var tail = TailOf(new ZooKeeperMember().Import(0));
         var log = new LogFile().Create(1, "/a", 1).Create(2, "/b", 2).Bytes();

@@ -52,7 +52,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void A_compressed_copy_is_used_only_if_the_plain_file_is_damaged()
+    public void A_compressed_copy_is_used_only_if_the_plain_file_is_corrupt()
     {
         var import = new ZooKeeperImport(new(["snapshot.5.gz", "snapshot.5"], []), new());
         Assert.Equal("snapshot.5", import.Wanted!.Value.Name);
@@ -77,7 +77,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void A_damaged_newest_snapshot_is_skipped_with_a_note()
+    public void A_corrupt_newest_snapshot_is_skipped_with_a_note()
     {
         var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
         files["snapshot.16"][200] ^= 1;
@@ -99,7 +99,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void After_a_damaged_newest_snapshot_the_logs_must_reach_as_far_as_it_did()
+    public void After_a_corrupt_newest_snapshot_the_logs_must_reach_as_far_as_it_did()
     {
         var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
         files["snapshot.16"][200] ^= 1;
@@ -111,7 +111,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void When_every_snapshot_is_damaged_the_newest_is_named()
+    public void When_every_snapshot_is_corrupt_the_newest_is_named()
     {
         var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
         files["snapshot.16"][200] ^= 1;
@@ -152,7 +152,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void Logs_that_begin_epochs_after_a_snapshot_are_an_error_only_if_a_newer_snapshot_is_damaged()
+    public void Logs_that_begin_epochs_after_a_snapshot_are_an_error_only_if_a_newer_snapshot_is_corrupt()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();

@@ -128,7 +128,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void A_hole_before_complete_records_is_damage()
+    public void A_hole_before_complete_records_is_corruption()
     {
         var bytes = Vectors.Bytes("log.1");
         var ends = Ends(bytes);
@@ -139,7 +139,7 @@ public class ZooKeeperLogTests
     }
 
     [Theory, InlineData(0), InlineData(4096)]
-    public void A_record_that_is_cut_anywhere_before_a_complete_one_is_damage(int zeros)
+    public void A_record_that_is_cut_anywhere_before_a_complete_one_is_corruption(int zeros)
     {
         var whole = new LogFile().Create(1, "/a", 1).SetData(2, "/a", new('d', 300), 1).Delete(3, "/a").Bytes();
         var ends = Ends(whole);

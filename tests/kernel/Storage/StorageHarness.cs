@@ -65,7 +65,7 @@ internal sealed class StorageHarness
     public SnapshotFiles SnapshotFiles { get; private set; } = null!;
     public LogPosition Last { get; set; }
 
-    /// <summary>Whether there are no other members from which damaged data can be restored.</summary>
+    /// <summary>Whether there are no other members from which corrupt data can be restored.</summary>
     public bool IsAlone { get; init; } = true;
 
     /// <summary>Receives the completions of other requests.</summary>
@@ -127,7 +127,7 @@ internal sealed class StorageHarness
     public StorageHarness Restarted()
     {
         var next = new StorageHarness(Disk, SegmentBytes) { IsAlone = IsAlone };
-        Assert.True(next.Recover() == RecoveryResult.Recovered || !IsAlone && next.Recovery.Result == RecoveryResult.Damaged,
+        Assert.True(next.Recover() == RecoveryResult.Recovered || !IsAlone && next.Recovery.Result == RecoveryResult.Corrupt,
             next.Recovery.Refusal);
         return next;
     }

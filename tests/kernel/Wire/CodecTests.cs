@@ -72,10 +72,10 @@ public class CodecTests
         var (_, record, reads) = Records[which];
         Gen.Select(Gen.Int[0, record.Length - 1], Gen.Byte).Array[1, 6].Sample(changes =>
         {
-            var damaged = record.ToArray();
+            var corrupt = record.ToArray();
             foreach (var (at, value) in changes)
-                damaged[at] = value;
-            reads(damaged);
+                corrupt[at] = value;
+            reads(corrupt);
         }, iter: 300);
     }
 

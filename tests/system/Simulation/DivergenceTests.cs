@@ -7,7 +7,7 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// In a healthy ensemble, a member with damaged memory stops, whether it leads or not
+/// In a healthy ensemble, a member with corrupt memory stops, whether it leads or not
 /// (kernel/docs/design/consensus.md#contradicting-members).
 /// </summary>
 public class DivergenceTests
@@ -49,7 +49,7 @@ public class DivergenceTests
         Assert.Equal([flip.Victim.Id], stops.Members.Distinct());
         Assert.NotNull(flip.Victim.Failure);
         Assert.Contains("differs from the majority", flip.Victim.Failure, StringComparison.Ordinal);
-        // The world does not know about the damage, so its own check would report a false alarm.
+        // The world does not know about the corruption, so its own check would report a false alarm.
         var checker = new SpuriousFailure(world);
         checker.Failed(flip.Victim.Id, flip.Victim.Failure!);
         Assert.NotNull(checker.Finding);

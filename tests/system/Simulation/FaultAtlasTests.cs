@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Damage is permitted as long as a majority has each entry intact. If entries are lost anyway, the atlas can prove it.</summary>
+/// <summary>
+/// Corruption is permitted as long as a majority has each entry intact. If entries are lost anyway, the atlas can prove it.
+/// </summary>
 public class FaultAtlasTests
 {
     private const string World = """
@@ -15,7 +17,7 @@ public class FaultAtlasTests
         """;
 
     [Fact]
-    public void The_core_may_be_damaged_where_a_majority_is_intact()
+    public void The_core_may_be_corrupted_where_a_majority_is_intact()
     {
         var outcome = Run("members 3\nat 4s rot leader journal\nat 6s crash leader for 1s lose");
         Assert.Empty(outcome.IneffectiveFaults);
@@ -32,15 +34,15 @@ public class FaultAtlasTests
 
     [Theory]
     [InlineData("at 4s kill 3 for 2s after journal", 0), InlineData("at 4s cut 3 | others for 2s", 1)]
-    public void The_last_batch_is_damaged_only_if_the_tail_mark_proves_that_it_existed(string end, int rots) =>
+    public void The_last_batch_is_corrupt_only_if_the_tail_mark_proves_that_it_existed(string end, int rots) =>
         Assert.Equal(rots, Run($"members 3\ncalm 20s core=1,2\n{end}\nat 5s rot 3 journal end").Faults[FaultClass.BitRot]);
 
     [Fact]
-    public void Data_that_no_other_disk_has_is_not_damaged() =>
+    public void Data_that_no_other_disk_has_is_not_corrupted() =>
         Assert.Equal(20, Run("members 1\n" + Rots("1", 20, from: 4000)).IneffectiveFaults.Count);
 
     [Fact]
-    public void Data_that_no_majority_would_have_is_not_damaged()
+    public void Data_that_no_majority_would_have_is_not_corrupted()
     {
         var outcome = Run("members 3\ncalm 20s core=1,2 others=down\nat 3s wipe 3 for 1s\n" + Rots("1", 20, from: 5000));
         Assert.Equal(20, outcome.IneffectiveFaults.Count);
@@ -48,7 +50,7 @@ public class FaultAtlasTests
     }
 
     [Fact]
-    public void While_the_core_is_damaged_the_other_disks_lose_nothing()
+    public void While_the_core_is_corrupt_the_other_disks_lose_nothing()
     {
         const string Others = "at 5s wipe 3 for 1s\nat 6s lie 3 for 1s\nat 7s misdirect 3 journal";
         var outcome = Run("members 3\ncalm 20s core=1,2 others=well\n" + Rots("1", 20, from: 3000) + Others);
@@ -58,11 +60,11 @@ public class FaultAtlasTests
     }
 
     /// <summary>
-    /// Two members continue with damage that they have not noticed, and the third does not get the entries that they acknowledge. These
-    /// entries are behind the damage and are lost at a restart.
+    /// Two members continue with corruption that they have not noticed, and the third does not get the entries that they acknowledge. These
+    /// entries are behind the corruption and are lost at a restart.
     /// </summary>
     [Fact]
-    public void A_core_that_lost_acknowledged_data_to_damaged_disks_is_excused()
+    public void A_core_that_lost_acknowledged_data_to_corrupt_disks_is_excused()
     {
         var outcome =
             Run("members 3\nat 3s rot 1 journal\nat 3.2s rot 2 journal\nat 4s cut 3 | 1,2 for 3s\nat 6s crash 1,2 for 300ms lose");

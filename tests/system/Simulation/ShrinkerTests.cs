@@ -78,7 +78,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Members_are_removed_and_the_core_stays_an_undamaged_majority()
+    public void Members_are_removed_and_the_core_stays_an_intact_majority()
     {
         var scenario = WorldKinds.Named("hung-disk").Expand(38, members: 5);
         scenario = scenario with { Core = [new(3), new(4), new(5)], Observers = 2, Faults = [] };

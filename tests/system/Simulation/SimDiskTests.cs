@@ -146,14 +146,14 @@ public class SimDiskTests
     public void Data_of_a_false_flush_is_lost_in_a_crash_and_the_member_must_not_return()
     {
         var bench = new DiskHarness(5);
-        bench.Disk.Damage.IsLying = true;
+        bench.Disk.Corruption.IsLying = true;
         bench.Write(File, 0, Filled(600, 1));
         bench.Flush(File);
         bench.Settle();
         Assert.Equal(DiskOutcome.Done, bench.Done[^1].Outcome);
         bench.Disk.Crash(CrashMode.Lose);
         Assert.DoesNotContain(bench.Contents(File), static value => value == 1);
-        Assert.True(bench.Disk.Damage.IsUndetectable);
+        Assert.True(bench.Disk.Corruption.IsUndetectable);
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public class SimDiskTests
         bench.Write(File, 0, Filled(2048, 0));
         bench.Flush(File);
         bench.Settle();
-        bench.Disk.Damage.Rot(bench.Disk.Files, DiskFileKind.Journal);
+        bench.Disk.Corruption.Rot(bench.Disk.Files, DiskFileKind.Journal);
         Assert.Equal(1, bench.Contents(File).Sum(static value => System.Numerics.BitOperations.PopCount(value)));
         Assert.Equal(1, bench.Counts[FaultClass.BitRot]);
     }
@@ -184,8 +184,8 @@ public class SimDiskTests
 
         public DiskHarness(ulong seed)
         {
-            var damage = new DiskDamage(_events, Counts, new(seed, "damage"));
-            Disk = new(_events, _pool, new(), Counts, damage, new(seed, "timing"), new(seed, "fate"), this);
+            var corruption = new DiskCorruption(_events, Counts, new(seed, "corruption"));
+            Disk = new(_events, _pool, new(), Counts, corruption, new(seed, "timing"), new(seed, "fate"), this);
         }
 
         public SimDisk Disk { get; }

@@ -54,7 +54,7 @@ internal sealed class CacheFile : IDisposable
         }
     }
 
-    /// <summary>Returns the saved list; null if there is none, or it is too old or damaged.</summary>
+    /// <summary>Returns the saved list; null if there is none, or it is too old or corrupt.</summary>
     public Dictionary<string, byte[]>? Load(Predicate<string> isName)
     {
         try

@@ -23,7 +23,7 @@ this is in the pods of the members, so no pod can ever restore. The arguments ar
 {{- $stopped := dict "root" $ "events" $events "stopped" true "waits" $seconds }}
 {{- $restore := list "restore" $file "--to" "/data/quorate" }}
 ---
-# A wrong name or a damaged file ends the command while the ensemble still serves.
+# A wrong name or a corrupt file ends the command while the ensemble still serves.
 {{ include "quorate.hookJob" (merge (dict "name" "find" "weight" 1 "command" (list "hook" "find-backup" $file)) $trial) }}
 ---
 {{ include "quorate.hookJob" (merge (dict "name" "check" "weight" 2 "command" (append $restore "--no-wait")) $trial) }}

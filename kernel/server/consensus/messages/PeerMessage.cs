@@ -22,7 +22,7 @@ internal enum PeerKind : byte
     /// (docs/design/consensus.md#contradicting-members).
     /// </summary>
     StateComparison = 10,
-    /// <summary>Requests entries that a damaged member has lost (docs/design.md#corrupt-members).</summary>
+    /// <summary>Requests entries that a corrupt member has lost (docs/design.md#corrupt-members).</summary>
     RepairRequest = 11,
     RepairEntries = 12,
     /// <summary>Tells the receiver that its log lacks a committed entry that its disk had, so it must stop.</summary>

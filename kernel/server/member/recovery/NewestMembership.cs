@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// The newest membership that a data folder names: that of the superblock, or of an intact record after its snapshot. The record counts
-/// even if damage lies before it (docs/design.md#corrupt-members).
+/// even if corruption lies before it (docs/design.md#corrupt-members).
 /// </summary>
 /// <param name="superblock">The contents of the superblock.</param>
 internal sealed class NewestMembership(SuperblockState superblock)

@@ -148,10 +148,10 @@ internal sealed class ServerRecovery : IRecoverySink
             case RecoveryResult.Empty:
                 FoundEnsemble(effects);
                 break;
-            case RecoveryResult.Recovered or RecoveryResult.Damaged when _ringIsTooSmall:
+            case RecoveryResult.Recovered or RecoveryResult.Corrupt when _ringIsTooSmall:
                 _lifecycle.Fail(RecoveryText.RingTooSmall(_recoveredCommit, _recovery.Folder!.Last.Index), effects);
                 break;
-            case RecoveryResult.Recovered or RecoveryResult.Damaged:
+            case RecoveryResult.Recovered or RecoveryResult.Corrupt:
                 Continue(_recovery.Folder!, effects);
                 break;
         }
@@ -278,6 +278,8 @@ internal sealed class ServerRecovery : IRecoverySink
             _bootstrap.StartConsensus(state, WasNeverMember(state), effects);
     }
 
-    /// <summary>Returns whether the disk rules out a removal. A snapshot has only the last membership, and damage may hide any.</summary>
+    /// <summary>
+    /// Returns whether the disk rules out a removal. A snapshot has only the last membership, and corruption may hide any.
+    /// </summary>
     private bool WasNeverMember(SuperblockState state) => !_wasListed && state.Snapshot.Number == 0 && state.RepairTarget.IsNone;
 }

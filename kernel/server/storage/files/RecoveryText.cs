@@ -71,7 +71,8 @@ internal static class RecoveryText
             + "If it remains after the repair, "
         : "The member cannot tell what it contains. Once the cluster has your data, ") + "check it with quorate inspect and delete it.";
 
-    public static string NoRoomAside(string damage) => $"{damage} Repair first sets corrupt files aside, but {SetAsideFolder} still "
+    public static string NoRoomAside(string corruption) =>
+        $"{corruption} Repair first sets corrupt files aside, but {SetAsideFolder} still "
         + "holds files from an earlier repair. Nothing was changed. Move that directory out of dataDir and dataLogDir, or delete it if you "
         + "do not need it, then start the server again.";
 
@@ -103,7 +104,7 @@ internal static class RecoveryText
         $"journal segment {segment}, offset {offset}: the log ends with an incomplete write from a crash. "
         + $"The log now ends at entry {last}.";
 
-    public static string Damage(string what, LogIndex last) => $"{what} The journal is intact up to entry {last}. "
+    public static string Corruption(string what, LogIndex last) => $"{what} The journal is intact up to entry {last}. "
         + "Keep this directory: quorate inspect shows what is readable, and quorate snapshot backs that up. "
         + "Then restore the backup with the highest zxid into a new directory: quorate restore.";
 
@@ -131,8 +132,8 @@ internal static class RecoveryText
     public static string SegmentMissing(LogIndex missing, LogIndex proven) =>
         $"the journal segment with entry {missing} is missing, although all entries up to {proven} had been flushed.";
 
-    public static string RecordMissing(ulong segment, long offset, LogIndex missing, bool isDamaged, LogIndex proven) =>
-        $"journal segment {segment}, offset {offset}: the record for entry {missing} is {(isDamaged ? "corrupt" : "missing")}, "
+    public static string RecordMissing(ulong segment, long offset, LogIndex missing, bool isCorrupt, LogIndex proven) =>
+        $"journal segment {segment}, offset {offset}: the record for entry {missing} is {(isCorrupt ? "corrupt" : "missing")}, "
         + $"although all entries up to {proven} had been flushed.";
 
     public static string Contradicted(ulong segment, LogIndex entry) =>

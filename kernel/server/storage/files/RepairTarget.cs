@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>
-/// What a member of an ensemble has to hold again after its journal was damaged. It may have acknowledged entries that it has lost, so
+/// What a member of an ensemble has to hold again after its journal was corrupted. It may have acknowledged entries that it has lost, so
 /// until then its votes and acknowledgements count only with restrictions (docs/design.md#corrupt-members).
 /// </summary>
 /// <remarks>

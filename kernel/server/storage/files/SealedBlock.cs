@@ -8,7 +8,7 @@ internal enum BlockCondition : byte
     /// <summary>Intact.</summary>
     Valid,
     /// <summary>Different from what was written.</summary>
-    Damaged,
+    Corrupt,
     /// <summary>Written by a newer version of this program, which is needed to read it.</summary>
     Newer,
     /// <summary>Written by an older version of this program, in a format that is not supported any more.</summary>
@@ -19,7 +19,7 @@ internal enum BlockCondition : byte
 /// A small block with magic number, format version, length and checksum before its payload. Superblock slots, tail mark slots and segment
 /// headers are such blocks.
 /// </summary>
-/// <remarks>The prefix is the same in every format version, so that a newer version can be distinguished from damage.</remarks>
+/// <remarks>The prefix is the same in every format version, so that a newer version can be distinguished from corruption.</remarks>
 internal static class SealedBlock
 {
     /// <summary>The length of the prefix: magic (8 bytes), version (4), payload length (4), checksum (4), zeros (4).</summary>
@@ -50,7 +50,7 @@ internal static class SealedBlock
         BinaryPrimitives.WriteUInt32LittleEndian(block[ChecksumAt..], Checksum(block, length));
     }
 
-    /// <summary>Checks a block, and returns its payload if it is valid. A payload that is too short counts as damage.</summary>
+    /// <summary>Checks a block, and returns its payload if it is valid. A payload that is too short counts as corruption.</summary>
     public static BlockCondition Read(
         ReadOnlySpan<byte> block, ulong magic, out ReadOnlySpan<byte> payload, int payloadBytesMin = 0,
         uint newestFormat = FormatVersion.Newest)
@@ -59,15 +59,15 @@ internal static class SealedBlock
         if (!block.ContainsAnyExcept((byte)0))
             return BlockCondition.Blank;
         if (block.Length < PrefixBytes || BinaryPrimitives.ReadUInt64LittleEndian(block) != magic)
-            return BlockCondition.Damaged;
+            return BlockCondition.Corrupt;
         var length = BinaryPrimitives.ReadInt32LittleEndian(block[LengthAt..]);
         if (length < 0 || length > block.Length - PrefixBytes
             || BinaryPrimitives.ReadUInt32LittleEndian(block[ChecksumAt..]) != Checksum(block, length))
-            return BlockCondition.Damaged;
+            return BlockCondition.Corrupt;
         if (VersionOf(block) > newestFormat)
             return BlockCondition.Newer;
         payload = block.Slice(PrefixBytes, length);
-        return length < payloadBytesMin ? BlockCondition.Damaged : BlockCondition.Valid;
+        return length < payloadBytesMin ? BlockCondition.Corrupt : BlockCondition.Valid;
     }
 
     /// <summary>Returns the format version in a block, without checking the block.</summary>

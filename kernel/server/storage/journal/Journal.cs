@@ -13,7 +13,7 @@ namespace Quorate.Kernel.Storage;
 /// entries, its header, a tail mark that names it, and then its records (docs/design/storage.md#segments).
 /// </para>
 /// <para>
-/// Recovery distinguishes a torn tail from damage by flush marks, of which there are three kinds. Each record says how far
+/// Recovery distinguishes a torn tail from corruption by flush marks, of which there are three kinds. Each record says how far
 /// the log had been flushed when it was written. That costs nothing, but small batches share a sector with the next one, which could be
 /// lost together with them. Therefore a batch also writes a mark into the preamble of its segment, at most once per
 /// <see cref="MarkInterval"/> and under the same flush. And when the journal has been idle for <see cref="IdleMarkDelay"/>, the tail mark

@@ -40,7 +40,7 @@ internal enum RecordCheck : byte
     /// <summary>Too few bytes to decide.</summary>
     Short,
     /// <summary>Not the expected record.</summary>
-    Damaged,
+    Corrupt,
     /// <summary>There is no further entry that is flushed and still part of the log.</summary>
     Nothing,
 }

@@ -11,8 +11,8 @@ internal enum JournalReadResult : byte
     Ready,
     /// <summary>The requested entry was deleted or replaced. Call <see cref="Journal.Holds"/> again.</summary>
     Gone,
-    /// <summary>A record is damaged or cannot be read. <see cref="JournalReader.Problem"/> has the details.</summary>
-    Damaged,
+    /// <summary>A record is corrupt or cannot be read. <see cref="JournalReader.Problem"/> has the details.</summary>
+    Corrupt,
 }
 
 /// <summary>
@@ -46,7 +46,7 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
     /// <summary>The position before the next entry. Known once a read ended with <see cref="JournalReadResult.Ready"/>.</summary>
     public LogPosition Previous => _at;
 
-    /// <summary>The damage that was found, with file and offset; null if there was none.</summary>
+    /// <summary>The corruption that was found, with file and offset; null if there was none.</summary>
     public string? Problem { get; private set; }
 
     /// <summary>Begins to read a portion. Only one read may be outstanding.</summary>
@@ -92,11 +92,11 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
             return JournalReadResult.Ready;
         }
         Invariant.Holds(look != RecordCheck.Nothing);
-        if (look == RecordCheck.Damaged)
-            return Damage("it differs from what was written");
+        if (look == RecordCheck.Corrupt)
+            return Corrupt("it differs from what was written");
         var needed = JournalRecord.HeaderBytes + entry.BodyLength;
         if (read < _asked || segment.Bytes - _offset < needed)
-            return Damage("the file ends before it");
+            return Corrupt("the file ends before it");
         Ask(segment, Math.Max(PortionBytes, needed), effects);
         return JournalReadResult.NeedsMore;
     }
@@ -110,10 +110,10 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         if (bytes.Length < JournalRecord.HeaderBytes)
             return RecordCheck.Short;
         if (!JournalRecord.TryRead(bytes, _segment, journal.Salt, out entry) || !JournalRecord.Continues(entry, _at))
-            return RecordCheck.Damaged;
+            return RecordCheck.Corrupt;
         if (bytes.Length < JournalRecord.HeaderBytes + entry.BodyLength)
             return RecordCheck.Short;
-        return entry.Index < _from || JournalRecord.IsWhole(bytes, entry) ? RecordCheck.Whole : RecordCheck.Damaged;
+        return entry.Index < _from || JournalRecord.IsWhole(bytes, entry) ? RecordCheck.Whole : RecordCheck.Corrupt;
     }
 
     /// <summary>Moves past a record at the front of the remaining bytes. Returns the number of bytes that it takes.</summary>
@@ -132,14 +132,14 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         effects.DiskRead(_ticket, new(DiskFileKind.Journal, _segment), _offset, _asked);
     }
 
-    private JournalReadResult Damage(string what) => Unusable($"is corrupt: {what}");
+    private JournalReadResult Corrupt(string what) => Unusable($"is corrupt: {what}");
 
     private JournalReadResult Unusable(string why)
     {
         Problem = string.Create(
             CultureInfo.InvariantCulture,
             $"journal segment {_segment}, offset {_offset}: the record for entry {_at.Index.Next} {why}.");
-        return Lose(JournalReadResult.Damaged);
+        return Lose(JournalReadResult.Corrupt);
     }
 
     private JournalReadResult Lose(JournalReadResult how)

@@ -22,7 +22,7 @@ internal readonly record struct JournalEntry(
 /// Little-endian: magic u32, header checksum u32, index u64, chain u64, time i64, commit u64, flushed u64, term u32, segment u32, body
 /// length i32, body checksum u32.
 /// <para>
-/// Records begin at multiples of eight, so that a scan can find the next valid record after a damaged one. Bodies contain data from
+/// Records begin at multiples of eight, so that a scan can find the next valid record after a corrupt one. Bodies contain data from
 /// clients, which could imitate a record. The header checksum therefore starts from a salt that is derived from the member's disk id,
 /// which clients never see. The header has the segment number because sectors of a deleted segment may appear in a newer file after a
 /// crash.

@@ -61,7 +61,7 @@ internal readonly record struct SegmentHeader(ulong Number, ulong DiskId, LogPos
             return BlockCondition.Older;
         var fields = new FieldReader(payload);
         if (fields.ULong() != number)
-            return BlockCondition.Damaged;
+            return BlockCondition.Corrupt;
         header = new(number, Before: fields.Position(), DiskId: fields.ULong());
         return BlockCondition.Valid;
     }

@@ -22,7 +22,7 @@ internal readonly record struct SegmentPreamble(
         return first with { Marked = marked };
     }
 
-    private bool IsReadable => Condition is not (BlockCondition.Blank or BlockCondition.Damaged);
+    private bool IsReadable => Condition is not (BlockCondition.Blank or BlockCondition.Corrupt);
 
     private static SegmentPreamble ReadPage(ReadOnlySpan<byte> file, int offset, ulong number)
     {

@@ -68,7 +68,7 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
 /// A mark names each segment before it gets a record, so that recovery notices if the file is lost. Recovery writes the first mark before
 /// the superblock counts a start, so it also notices if the mark is lost (docs/design/storage.md#lost-targets).
 /// While the journal is busy, the flush marks of later records and of the segment cover the earlier batches. Only the last batch before a
-/// pause has no successor, so a damaged record in it would look like a torn write (docs/design.md#torn-tail-or-corruption). A tail mark is
+/// pause has no successor, so a corrupt record in it would look like a torn write (docs/design.md#torn-tail-or-corruption). A tail mark is
 /// therefore also written when the journal is idle. Marks alternate between two slots, so a torn mark leaves the previous one intact.
 /// </remarks>
 internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)

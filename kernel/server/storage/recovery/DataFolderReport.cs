@@ -22,7 +22,7 @@ internal sealed record TailMarkSlotReport(int Slot, BlockCondition Condition, ul
 /// <summary>One record of a journal segment, or a range of bytes that is no record.</summary>
 /// <param name="Offset">The offset in the file.</param>
 /// <param name="Bytes">The length in bytes, including header and padding.</param>
-/// <param name="Condition">Valid for an intact record that continues the one before it. Damaged for anything else but zeros.</param>
+/// <param name="Condition">Valid for an intact record that continues the one before it. Corrupt for anything else but zeros.</param>
 /// <param name="Position">Index, term and chain value.</param>
 /// <param name="Time">The leader's time stamp.</param>
 /// <param name="BodyBytes">The length of the body.</param>
@@ -49,7 +49,7 @@ internal sealed record JournalSegmentReport(
 
 /// <summary>One chunk of a snapshot.</summary>
 /// <param name="Offset">The offset in the file.</param>
-/// <param name="Bytes">The length in bytes, including the header. If the chunk is damaged, it includes everything after it.</param>
+/// <param name="Bytes">The length in bytes, including the header. If the chunk is corrupt, it includes everything after it.</param>
 /// <param name="Condition">The condition of the chunk.</param>
 /// <param name="Kind">The kind of its contents.</param>
 /// <param name="Number">The number of the chunk in the file.</param>
@@ -82,7 +82,7 @@ internal static class DataFolderReport
         return slots;
     }
 
-    /// <summary>Reads a journal segment with all records. After a damaged range, the next record is searched for.</summary>
+    /// <summary>Reads a journal segment with all records. After a corrupt range, the next record is searched for.</summary>
     /// <param name="number">The number of the segment.</param>
     /// <param name="diskId">The disk id from the member's superblock. Without it no record can be verified.</param>
     /// <param name="file">The whole file.</param>
@@ -102,7 +102,7 @@ internal static class DataFolderReport
                 var position = new LogPosition(entry.Index, entry.Term, entry.Chain);
                 var isValid = JournalRecord.IsWhole(file[at..], entry)
                     && (previous is not { } last || JournalRecord.Continues(entry, last));
-                records.Add(new(at, whole, isValid ? BlockCondition.Valid : BlockCondition.Damaged, position, entry.Time,
+                records.Add(new(at, whole, isValid ? BlockCondition.Valid : BlockCondition.Corrupt, position, entry.Time,
                     entry.BodyLength, entry.Commit, entry.Flushed));
                 previous = position;
                 at += whole;
@@ -113,7 +113,7 @@ internal static class DataFolderReport
                 at += JournalRecord.Alignment;
             while (at < end && !JournalRecord.TryRead(file[at..], number, salt, out _));
             at = Math.Min(at, end);
-            records.Add(new(start, at - start, BlockCondition.Damaged, default, default, 0, default, default));
+            records.Add(new(start, at - start, BlockCondition.Corrupt, default, default, 0, default, default));
             previous = null;
         }
         return new(number, file.Length, preamble, records);
@@ -132,12 +132,12 @@ internal static class DataFolderReport
         if (condition != BlockCondition.Valid)
             return new(offset, bytes.Length, condition, default, 0, default);
         if (chunk.Snapshot != number || bytes.Length < SnapshotChunk.HeaderBytes + (long)chunk.PayloadBytes)
-            return new(offset, bytes.Length, BlockCondition.Damaged, chunk.Kind, chunk.Number, default);
+            return new(offset, bytes.Length, BlockCondition.Corrupt, chunk.Kind, chunk.Number, default);
         var payload = bytes.Slice(SnapshotChunk.HeaderBytes, chunk.PayloadBytes);
         var lacksPosition = chunk.Kind == SnapshotChunkKind.Header && payload.Length < SnapshotChecks.PositionBytes;
         var isValid = Crc32C.Of(payload) == chunk.PayloadChecksum && !lacksPosition;
         var position = isValid && chunk.Kind == SnapshotChunkKind.Header ? new FieldReader(payload).Position() : default;
-        return new(offset, SnapshotChunk.HeaderBytes + payload.Length, isValid ? BlockCondition.Valid : BlockCondition.Damaged,
+        return new(offset, SnapshotChunk.HeaderBytes + payload.Length, isValid ? BlockCondition.Valid : BlockCondition.Corrupt,
             chunk.Kind, chunk.Number, position);
     }
 

@@ -11,8 +11,8 @@ internal interface IRecoverySink : ISnapshotContent
     void Superblock(SuperblockState state);
 
     /// <summary>
-    /// Whether, according to the newest membership, no other member needs to hold what is missing here. Damage is then refused. Otherwise
-    /// the intact part is kept, and the member is under repair until it has the rest again (docs/design.md#corrupt-members).
+    /// Whether, according to the newest membership, no other member needs to hold what is missing here. Corruption is then refused.
+    /// Otherwise the intact part is kept, and the member is under repair until it has the rest again (docs/design.md#corrupt-members).
     /// </summary>
     bool IsAlone { get; }
 
@@ -25,10 +25,10 @@ internal interface IRecoverySink : ISnapshotContent
     /// <summary>Whether a journal that begins with the first entry is delivered although all snapshots are lost.</summary>
     bool Salvages => false;
 
-    /// <summary>Discards everything received of a damaged snapshot. An older one may follow, beginning with its header.</summary>
+    /// <summary>Discards everything received of a corrupt snapshot. An older one may follow, beginning with its header.</summary>
     void SnapshotLost();
 
-    /// <summary>Sees each intact record that may belong to the log, also if damage keeps it from being delivered as an entry.</summary>
+    /// <summary>Sees each intact record that may belong to the log, also if corruption keeps it from being delivered as an entry.</summary>
     void Record(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
     }

@@ -9,8 +9,8 @@ internal enum RecordStatus : byte
     Superseded,
     /// <summary>Incomplete, and after everything that a flush mark covers. The next start removes it.</summary>
     Torn,
-    /// <summary>Damage to a part of the log.</summary>
-    Damaged,
+    /// <summary>Corruption of a part of the log.</summary>
+    Corrupt,
 }
 
 /// <summary>Determines the status of records from the result of recovery. Changes nothing.</summary>
@@ -32,7 +32,7 @@ internal sealed class JournalClassifier(
         if (segment.Number > _newest)
             return RecordStatus.Torn;
         if (segment.Preamble is not { Condition: BlockCondition.Valid, CorruptCopyAt: null, Marked: not null })
-            return RecordStatus.Damaged;
+            return RecordStatus.Corrupt;
         return segment.First >= CeilingOf(segment.Number) ? RecordStatus.Superseded : RecordStatus.Valid;
     }
 
@@ -48,7 +48,7 @@ internal sealed class JournalClassifier(
             statuses[i] = index >= ceiling ? RecordStatus.Superseded
                 : IsBehindTear(segment.Number, record.Offset, index) ? RecordStatus.Torn
                 : record.Condition == BlockCondition.Valid ? RecordStatus.Valid
-                : RecordStatus.Damaged;
+                : RecordStatus.Corrupt;
             expected = record.Condition == BlockCondition.Valid ? index.Next : index;
         }
         return statuses;

@@ -29,9 +29,9 @@ internal readonly record struct TornTail(ulong Segment, long Offset);
 /// <summary>The position at which the log ends although it had continued.</summary>
 /// <param name="Segment">The segment in which the missing entry should be.</param>
 /// <param name="Offset">The offset in its file.</param>
-/// <param name="LastGood">The last entry before the damage.</param>
+/// <param name="LastGood">The last entry before the corruption.</param>
 /// <param name="Flushed">The index up to which the log had been flushed.</param>
-/// <param name="ExpectedEnd">The end of the log without the damage; null if it is unknown.</param>
+/// <param name="ExpectedEnd">The end of the log without the corruption; null if it is unknown.</param>
 /// <param name="Text">A description for operators.</param>
-internal sealed record JournalDamage(
+internal sealed record JournalCorruption(
     ulong Segment, long Offset, LogPosition LastGood, LogIndex Flushed, LogPosition? ExpectedEnd, string Text);

@@ -17,30 +17,30 @@ internal sealed partial class Recovery
             return;
         }
         _notes.AddRange(_journal!.Notes);
-        Damage = _journal.Damage();
-        if (Damage is not null && IsAlone)
+        Corruption = _journal.Corruption();
+        if (Corruption is not null && IsAlone)
         {
-            Refuse(string.Join(' ', [.. _notes, RecoveryText.Damage(Damage.Text, _journal.Last.Index)]));
+            Refuse(string.Join(' ', [.. _notes, RecoveryText.Corruption(Corruption.Text, _journal.Last.Index)]));
             return;
         }
-        _isDamaged = Damage is not null || _snapshotIsLost;
-        if (Damage is not null)
-            _notes.Add(Damage.Text);
+        _isCorrupt = Corruption is not null || _snapshotIsLost;
+        if (Corruption is not null)
+            _notes.Add(Corruption.Text);
         else if (_journal.TornAt is { } torn)
             _notes.Add(RecoveryText.Torn(torn.Segment, torn.Offset, _journal.Last.Index));
-        if (_isDamaged && !TryPrepareSetAside())
+        if (_isCorrupt && !TryPrepareSetAside())
         {
             Refuse(RecoveryText.NoRoomAside(string.Join(' ', _notes)));
             return;
         }
-        if (_isDamaged || !SetAside.IsEmpty)
+        if (_isCorrupt || !SetAside.IsEmpty)
             _notes.Add(RecoveryText.SetAside(SetAside.End));
-        if (_isDamaged)
+        if (_isCorrupt)
             SetRepairTarget();
         else if (_image!.State.RepairTarget.IsReachedAt(_journal.Last))
             _image = _image with { State = _image.State with { RepairTarget = RepairTarget.None } };
         // Such a repair may end without a write to the journal, and the next start must not find the same loss.
-        if (Damage is { ExpectedEnd: null } && !_snapshotIsLost)
+        if (Corruption is { ExpectedEnd: null } && !_snapshotIsLost)
             _emptySegment = new(NextSegmentNumber, _image!.State.DiskId, End);
         if (_isRewritten)
             _otherSlot = SlotBytes();
@@ -50,18 +50,18 @@ internal sealed partial class Recovery
     // An unfinished repair proves other members, even if the entries that added them have been set aside.
     private bool IsAlone => sink.IsAlone && _image!.State.RepairTarget.IsReachedAt(_journal!.Last);
 
-    /// <summary>The end of the log without the damage; null if it is unknown.</summary>
-    private LogPosition? UndamagedEnd
+    /// <summary>The end of the log without the corruption; null if it is unknown.</summary>
+    private LogPosition? IntactEnd
     {
         get
         {
             if (_journal!.IsMarkLost)
                 return null;
-            return Damage is null ? _journal.Last : Damage.ExpectedEnd;
+            return Corruption is null ? _journal.Last : Corruption.ExpectedEnd;
         }
     }
 
-    // All files are set aside, so that the copy is a data folder of its own. A start that finds the same damage again adds nothing.
+    // All files are set aside, so that the copy is a data folder of its own. A start that finds the same corruption again adds nothing.
     private bool TryPrepareSetAside()
     {
         if (_hasTailMark)
@@ -76,7 +76,7 @@ internal sealed partial class Recovery
         if (!SetAside.HasRoom(isUnderRepair: !_image!.State.RepairTarget.IsNone, hasNewFiles: _toSetAside.Count > 0))
             return false;
         if (_toSetAside.Count > 0 || SetAside.IsEmpty)
-            _manifest = SetAside.Extend(_image.State.DiskId, UndamagedEnd);
+            _manifest = SetAside.Extend(_image.State.DiskId, IntactEnd);
         return true;
     }
 
@@ -88,14 +88,14 @@ internal sealed partial class Recovery
 
     private void SetRepairTarget()
     {
-        var state = _image!.State with { RepairTarget = _image.State.RepairTarget.And(TargetOfDamage) };
+        var state = _image!.State with { RepairTarget = _image.State.RepairTarget.And(TargetOfCorruption) };
         if (_snapshotIsLost)
             state = state with { Snapshot = default, OlderSnapshots = [], FirstSegment = NextSegmentNumber };
         _notes.Add(RecoveryText.NeedsRepair(End.Index, state.RepairTarget));
         Rewrite(state);
     }
 
-    private RepairTarget TargetOfDamage => UndamagedEnd is { } known ? RepairTarget.Until(known) : RepairTarget.Unknown;
+    private RepairTarget TargetOfCorruption => IntactEnd is { } known ? RepairTarget.Until(known) : RepairTarget.Unknown;
 
     private LogPosition End => _snapshotIsLost ? LogPosition.Start : _journal!.Last;
 
@@ -116,7 +116,7 @@ internal sealed partial class Recovery
                     foreach (var file in _toSetAside)
                         SetCopyAside(file, effects);
                     break;
-                case Step.SetSuperblockAside when _isDamaged && !SetAside.HasCopyOf(SuperblockFile):
+                case Step.SetSuperblockAside when _isCorrupt && !SetAside.HasCopyOf(SuperblockFile):
                     SetCopyAside(SuperblockFile, effects);
                     break;
                 case Step.RepairOtherSlot when _otherSlot.Length > 0:
@@ -137,7 +137,7 @@ internal sealed partial class Recovery
             }
         }
         if (_disk.IsIdle)
-            Result = _isDamaged ? RecoveryResult.Damaged : RecoveryResult.Recovered;
+            Result = _isCorrupt ? RecoveryResult.Corrupt : RecoveryResult.Recovered;
     }
 
     private void Rewrite(SuperblockState state)

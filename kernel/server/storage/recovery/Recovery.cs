@@ -10,10 +10,10 @@ internal enum RecoveryResult : byte
     /// <summary>The member has its whole state.</summary>
     Recovered,
     /// <summary>
-    /// The member has the intact part of its state; a copy of the damaged folder was set aside. It is under repair until it
+    /// The member has the intact part of its state; a copy of the corrupt folder was set aside. It is under repair until it
     /// holds everything again that it may have acknowledged. Only in an ensemble of several members.
     /// </summary>
-    Damaged,
+    Corrupt,
     /// <summary>The folder must not be used as it is. <see cref="Recovery.Refusal"/> has the reason. Nothing was changed.</summary>
     Refused,
 }
@@ -25,7 +25,7 @@ internal enum RecoveryResult : byte
 /// <param name="Journal">The start of the journal.</param>
 /// <param name="Snapshots">The snapshot files that are kept.</param>
 /// <param name="NextSnapshot">The number of the next snapshot. No snapshot has had it.</param>
-/// <param name="Notes">Notes for operators, such as a torn tail or a damaged snapshot that was not needed.</param>
+/// <param name="Notes">Notes for operators, such as a torn tail or a corrupt snapshot that was not needed.</param>
 internal sealed record RecoveredFolder(
     SuperblockImage Superblock, LogPosition Last, LogIndex Commit, JournalStart Journal,
     IReadOnlyList<SnapshotSpan> Snapshots, ulong NextSnapshot, IReadOnlyList<string> Notes);
@@ -37,10 +37,10 @@ internal sealed record RecoveredFolder(
 /// before the next one began. Files are deleted only after the conclusion: unused segments, incomplete snapshots, and what an installed
 /// snapshot has replaced. A refusal changes nothing. A read that fails is not corruption, but a refusal if the data is needed.
 /// <para>
-/// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
+/// In an ensemble of one, corruption is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
 /// folder is set aside (docs/design/storage.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other
-/// members. That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the damage first, and the
-/// member is under repair until it is complete, however often it restarts (docs/design.md#corrupt-members).
+/// members. That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the corruption first, and
+/// the member is under repair until it is complete, however often it restarts (docs/design.md#corrupt-members).
 /// </para>
 /// </remarks>
 internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, uint newestFormat = FormatVersion.Newest)
@@ -91,7 +91,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     private RecoveredSegment? _segment;   // the segment that is being read
     private bool _isRewritten;      // the superblock has changed
     private bool _snapshotIsLost;   // a server gets no entries then, since they would not follow a state
-    private bool _isDamaged;
+    private bool _isCorrupt;
     private LogIndex? _gapAfter;    // where an earlier attempt to read the history has ended
 
     /// <summary>The result so far.</summary>
@@ -100,8 +100,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     /// <summary>Why the folder is refused: the file, the offset, and what to do.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>The damage in the log, if there is any.</summary>
-    public JournalDamage? Damage { get; private set; }
+    /// <summary>The corruption in the log, if there is any.</summary>
+    public JournalCorruption? Corruption { get; private set; }
 
     /// <summary>The position of the torn tail, if there is one that may be removed.</summary>
     public TornTail? TornAt => Result == RecoveryResult.Recovered ? _journal?.TornAt : null;
@@ -263,7 +263,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         var other = _image.Slot ^ 1;
         if (!SuperblockImage.Bytes(file, 0).SequenceEqual(SuperblockImage.Bytes(file, 1)))
             _otherSlot = SuperblockImage.Bytes(file, _image.Slot).ToArray();
-        if ((other == 0 ? a : b) == BlockCondition.Damaged)
+        if ((other == 0 ? a : b) == BlockCondition.Corrupt)
             _notes.Add(RecoveryText.SlotRepaired(other));
         while (_journals.Count > 0 && _journals[0].Number < _image.State.FirstSegment)
         {
@@ -297,7 +297,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
             return;
         }
         _mark = first.Sequence > second.Sequence ? first : second;
-        if (_mark.Sequence > 0 && (a == BlockCondition.Damaged || b == BlockCondition.Damaged))
+        if (_mark.Sequence > 0 && (a == BlockCondition.Corrupt || b == BlockCondition.Corrupt))
             _notes.Add(RecoveryText.TailMarkSlotCorrupt);
         EndTailMark(effects);
     }
@@ -458,7 +458,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
 
     private bool HasGapInHistory => sink.NeedsHistory && !_snapshotIsLost && _journal!.Last.Index < _image!.State.Snapshot.Position.Index;
 
-    // No server needs the entries before the newest snapshot, so damage among them only shortens the history.
+    // No server needs the entries before the newest snapshot, so corruption among them only shortens the history.
     private void BeginAgainWithSnapshot(Effects effects)
     {
         sink.SnapshotLost();

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>
-/// The copies that recovery has made of a damaged folder. They are deleted only when the member durably holds a state of the same history
+/// The copies that recovery has made of a corrupt folder. They are deleted only when the member durably holds a state of the same history
 /// that contains all they held (docs/design/storage.md#files-set-aside).
 /// </summary>
 /// <remarks>The manifest names the member and the last entry of the copies. It is written before them, and deleted after them.</remarks>
@@ -56,7 +56,7 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     }
 
     /// <summary>
-    /// Returns whether the files of a damaged folder may join the copies. There is one set, which belongs to one repair. The superblock is
+    /// Returns whether the files of a corrupt folder may join the copies. There is one set, which belongs to one repair. The superblock is
     /// copied last, so a set without it was interrupted.
     /// </summary>
     /// <param name="isUnderRepair">Whether the superblock has a repair target from an earlier start.</param>

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>Receives the content of a snapshot: its header, then all records, then the trailer.</summary>
-/// <remarks>Each method may throw an <see cref="InvalidContentException"/>. The snapshot then counts as damaged.</remarks>
+/// <remarks>Each method may throw an <see cref="InvalidContentException"/>. The snapshot then counts as corrupt.</remarks>
 internal interface ISnapshotContent
 {
     void SnapshotHeader(ReadOnlySpan<byte> header);

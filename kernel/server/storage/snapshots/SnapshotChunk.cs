@@ -57,12 +57,12 @@ internal readonly record struct SnapshotChunk(
         if (bytes.Length < HeaderBytes
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumAt..]) != Checksum(bytes))
-            return BlockCondition.Damaged;
+            return BlockCondition.Corrupt;
         if (VersionOf(bytes) > FormatVersion.Newest)
             return BlockCondition.Newer;
         var fields = new FieldReader(bytes[(VersionAt + sizeof(uint))..]);
         chunk = new((SnapshotChunkKind)fields.UInt(), fields.ULong(), fields.UInt(), (int)fields.UInt(), fields.UInt());
-        return chunk.PayloadBytes >= 0 ? BlockCondition.Valid : BlockCondition.Damaged;
+        return chunk.PayloadBytes >= 0 ? BlockCondition.Valid : BlockCondition.Corrupt;
     }
 
     /// <summary>Returns the format version in a header, without checking the header.</summary>

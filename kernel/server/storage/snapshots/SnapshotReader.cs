@@ -7,8 +7,8 @@ internal enum SnapshotReadResult : byte
     NeedsMore,
     /// <summary>The whole snapshot was delivered and verified.</summary>
     Complete,
-    /// <summary>A chunk is missing or damaged.</summary>
-    Damaged,
+    /// <summary>A chunk is missing or corrupt.</summary>
+    Corrupt,
     /// <summary>The snapshot was written by a newer version of this program.</summary>
     Newer,
 }
@@ -41,25 +41,25 @@ internal sealed class SnapshotReader(ulong snapshot, ISnapshotContent content)
                     Version = SnapshotChunk.VersionOf(bytes);
                     return SnapshotReadResult.Newer;
                 case not BlockCondition.Valid:
-                    return Damage(scan, bytes.IsEmpty ? "is missing: the file ends there" : "is corrupt: its header is invalid");
+                    return Corrupt(scan, bytes.IsEmpty ? "is missing: the file ends there" : "is corrupt: its header is invalid");
             }
             if (!_checks.IsNext(chunk))
-                return Damage(scan, SnapshotChecks.Unexpected);
+                return Corrupt(scan, SnapshotChecks.Unexpected);
             if (scan.Remaining < SnapshotChunk.HeaderBytes + (long)chunk.PayloadBytes)
-                return Damage(scan, "is incomplete: the file ends inside it");
+                return Corrupt(scan, "is incomplete: the file ends inside it");
             if (bytes.Length < SnapshotChunk.HeaderBytes + chunk.PayloadBytes)
                 return SnapshotReadResult.NeedsMore;
             if (_checks.Take(chunk, bytes.Slice(SnapshotChunk.HeaderBytes, chunk.PayloadBytes)) is { } problem)
-                return Damage(scan, problem);
+                return Corrupt(scan, problem);
             if (chunk.Kind == SnapshotChunkKind.Trailer)
                 return SnapshotReadResult.Complete;
             scan.Consume(SnapshotChunk.HeaderBytes + chunk.PayloadBytes);
         }
     }
 
-    private SnapshotReadResult Damage(FileScan scan, string what)
+    private SnapshotReadResult Corrupt(FileScan scan, string what)
     {
         Problem = string.Create(CultureInfo.InvariantCulture, $"snapshot {snapshot}, offset {scan.Offset}: chunk {_checks.Next} {what}.");
-        return SnapshotReadResult.Damaged;
+        return SnapshotReadResult.Corrupt;
     }
 }

@@ -11,14 +11,14 @@ internal enum SnapshotSourceResult : byte
     Ready,
     /// <summary>No chunk begins at the offset that the receiver requested. It has to start again at the beginning.</summary>
     Misplaced,
-    /// <summary>The file is damaged or cannot be read. <see cref="SnapshotSource.Problem"/> has the details.</summary>
-    Damaged,
+    /// <summary>The file is corrupt or cannot be read. <see cref="SnapshotSource.Problem"/> has the details.</summary>
+    Corrupt,
 }
 
 /// <summary>Reads a finished snapshot in portions, to send it to a member that is behind or empty.</summary>
 /// <remarks>
 /// A portion may end anywhere except within the header of a chunk. Each is verified as it is read. Corruption on the disk is therefore
-/// detected here, and not again and again by each receiver: a damaged chunk is never sent completely. One portion is read at a time. The
+/// detected here, and not again and again by each receiver: a corrupt chunk is never sent completely. One portion is read at a time. The
 /// next read continues after the last portion, repeats it if it was lost, or begins at the start of a chunk. The caller keeps the file
 /// pinned (<see cref="SnapshotFiles.Pin"/>).
 /// </remarks>
@@ -55,7 +55,7 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
 
     public bool IsReading => _ticket != default;
 
-    /// <summary>The damage that was found, with file and offset; null if there was none.</summary>
+    /// <summary>The corruption that was found, with file and offset; null if there was none.</summary>
     public string? Problem { get; private set; }
 
     /// <summary>Begins to read a portion.</summary>
@@ -86,7 +86,7 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
             return SnapshotSourceResult.NotMine;
         _ticket = default;
         if (outcome != DiskOutcome.Done)
-            return Damage("could not be read. Check its permissions, the device and the system log");
+            return Corrupt("could not be read. Check its permissions, the device and the system log");
         while (Length < portion.Length)
         {
             if (_at.Left == 0)
@@ -96,7 +96,7 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
                 if (!Enter(portion[Length..]))
                     return _at.IsResuming && !_at.HasChunk
                         ? SnapshotSourceResult.Misplaced
-                        : Damage("is corrupt: no chunk starts there");
+                        : Corrupt("is corrupt: no chunk starts there");
                 Length += SnapshotChunk.HeaderBytes;
             }
             var part = portion.Slice(Length, (int)Math.Min(_at.Left, portion.Length - Length));
@@ -104,9 +104,9 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
             _at.Left -= part.Length;
             Length += part.Length;
             if (_at.Left == 0 && _at.Checksum != _at.Chunk.PayloadChecksum)
-                return Damage("is corrupt: a chunk does not match its checksum");
+                return Corrupt("is corrupt: a chunk does not match its checksum");
         }
-        return Length > 0 ? SnapshotSourceResult.Ready : Damage("ends before its last chunk");
+        return Length > 0 ? SnapshotSourceResult.Ready : Corrupt("ends before its last chunk");
     }
 
     private bool Enter(ReadOnlySpan<byte> header)
@@ -120,10 +120,10 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
         return true;
     }
 
-    private SnapshotSourceResult Damage(string what)
+    private SnapshotSourceResult Corrupt(string what)
     {
         Problem = string.Create(CultureInfo.InvariantCulture, $"snapshot {pointer.Number}, offset {Offset + Length}: the file {what}.");
         Length = 0;
-        return SnapshotSourceResult.Damaged;
+        return SnapshotSourceResult.Corrupt;
     }
 }

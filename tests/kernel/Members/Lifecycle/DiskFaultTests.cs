@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A complete server with a disk that fails, is full, returns damaged data or loses power (kernel/docs/design/storage.md#fault-model).
+/// A complete server with a disk that fails, is full, returns corrupt data or loses power (kernel/docs/design/storage.md#fault-model).
 /// </summary>
 public class DiskFaultTests
 {
@@ -189,7 +189,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void A_bad_sector_in_the_last_batch_before_a_pause_is_damage_and_no_torn_tail()
+    public void A_bad_sector_in_the_last_batch_before_a_pause_is_corruption_and_no_torn_tail()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -204,7 +204,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void A_torn_tail_after_a_torn_tail_is_no_damage()
+    public void A_torn_tail_after_a_torn_tail_is_not_corruption()
     {
         for (ulong seed = 0; seed < 40; seed++)
         {

@@ -5,7 +5,7 @@ namespace Quorate.Tests.Members;
 public sealed class UnreadableJournalTests
 {
     [Fact]
-    public void A_leader_reads_a_damaged_record_once_and_then_sends_a_snapshot()
+    public void A_leader_reads_a_corrupt_record_once_and_then_sends_a_snapshot()
     {
         var notes = new List<string>();
         var world = new ServerWorld(3, 0, new(), new() { LogRingEntries = 16 }, (_, text) => notes.Add(text), static _ => { });

@@ -46,13 +46,13 @@ public class SnapshotInstallTests
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
         var world = new ServerWorld(3, 1, settings, new() { LogRingEntries = 16 }, static (_, _) => { }, static _ => { });
-        var (damaged, observer) = (world[3], world[4]);
+        var (corrupt, observer) = (world[3], world[4]);
         world.Elect(1);
         world.Connect("writer", 1);
         world.Client("writer").Create("/lost", "");
         world.Run(settings.ElectionTimeout);
         world.End(3, keeps: null);
-        damaged.Rot("/lost");
+        corrupt.Rot("/lost");
         WriteAndTrim(observer);
         world.End(4, keeps: null);
         WriteAndTrim(world[1]);
@@ -73,7 +73,7 @@ public class SnapshotInstallTests
         world.Run(2 * settings.ElectionTimeout);
         observer.IsDiskSlow = false;
         world.Run(4 * settings.ElectionTimeout);
-        Assert.Equal(observer.Server.Machine.Digest, damaged.Server.Machine.Digest);
+        Assert.Equal(observer.Server.Machine.Digest, corrupt.Server.Machine.Digest);
 
         void WriteAndTrim(ServerMember member)
         {
@@ -150,12 +150,12 @@ public class SnapshotInstallTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_released_state_is_still_on_the_disk_after_a_crash_or_a_damaged_snapshot(bool isDamaged)
+    public void A_released_state_is_still_on_the_disk_after_a_crash_or_a_corrupt_snapshot(bool isCorrupt)
     {
         var world = WithFollowerBehind(200_000);
         var logEnd = world[3].Server.LogEnd;
         FinishDiskUntil(world, static follower => follower.Server.HasReleasedState);
-        if (isDamaged)
+        if (isCorrupt)
         {
             world[3].Step(InputKind.DiskDone, world[3].Disk.Next.Ticket.Value, new byte[100]);
             Assert.Contains("still has the previous state", world[3].Server.Failure, StringComparison.Ordinal);

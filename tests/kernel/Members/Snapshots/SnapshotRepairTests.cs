@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A repair by snapshot without a leader. Voter 1 is down, voter 2 is behind, and voter 3 is damaged. The observers 4 and 5 have the lost
+/// A repair by snapshot without a leader. Voter 1 is down, voter 2 is behind, and voter 3 is corrupt. The observers 4 and 5 have the lost
 /// entries only in their snapshots.
 /// </summary>
 public class SnapshotRepairTests
@@ -71,7 +71,7 @@ public class SnapshotRepairTests
     }
 
     [Fact]
-    public void Senders_stop_when_the_damaged_member_is_gone()
+    public void Senders_stop_when_the_corrupt_member_is_gone()
     {
         BeginTransfer();
         Assert.Contains(_notes, IsPortion);
@@ -98,7 +98,7 @@ public class SnapshotRepairTests
         Assert.DoesNotContain(_world[3].Disk.Files, static file => file.Kind == DiskFileKind.Snapshot);
     }
 
-    /// <summary>Delivers the first portion of a snapshot to the damaged member, and returns its sender.</summary>
+    /// <summary>Delivers the first portion of a snapshot to the corrupt member, and returns its sender.</summary>
     private int BeginTransfer()
     {
         _world.Settle();

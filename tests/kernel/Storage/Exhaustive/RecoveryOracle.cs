@@ -92,7 +92,7 @@ internal sealed class RecoveryOracle(bool isSingleServer)
             {
                 var read = _effects[i];
                 var result = reader.Completed(read.Ticket, DiskOutcome.Done, state.Disk.Read(read), _effects, out var portion);
-                Assert.False(result == JournalReadResult.Damaged && !state.Owed.WasCorrupted, "Crashes alone make an entry unreadable.");
+                Assert.False(result == JournalReadResult.Corrupt && !state.Owed.WasCorrupted, "Crashes alone make an entry unreadable.");
                 for (; portion.TryNext(out var entry, out _); index = entry.Index)
                     Assert.True(log.StartsWith(ModelLog.Of(entry.Chain)), "A truncated entry is offered to a follower.");
             }

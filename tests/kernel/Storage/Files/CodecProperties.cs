@@ -53,13 +53,13 @@ public class CodecProperties
             header.Write(sector);
             Assert.Equal(BlockCondition.Valid, SegmentHeader.Read(sector, number, out var read));
             Assert.Equal(header, read);
-            Assert.Equal(BlockCondition.Damaged, SegmentHeader.Read(sector, number - 1, out _));
+            Assert.Equal(BlockCondition.Corrupt, SegmentHeader.Read(sector, number - 1, out _));
 
             var mark = new TailMarkState(number, position, diskId);
             mark.Write(sector);
             Assert.Equal(BlockCondition.Valid, TailMarkState.Read(sector, out var readMark));
             Assert.Equal(mark, readMark);
-            Assert.Equal(BlockCondition.Damaged, SegmentHeader.Read(sector, number, out _));
+            Assert.Equal(BlockCondition.Corrupt, SegmentHeader.Read(sector, number, out _));
         });
     }
 
@@ -77,7 +77,7 @@ public class CodecProperties
             for (var at = 0; at < bytes.Length; at++)
             {
                 bytes[at] ^= 1;
-                Assert.Equal(BlockCondition.Damaged, SnapshotChunk.Read(bytes, out _));
+                Assert.Equal(BlockCondition.Corrupt, SnapshotChunk.Read(bytes, out _));
                 bytes[at] ^= 1;
             }
         });

@@ -116,7 +116,7 @@ public class JournalReaderTests
     }
 
     [Fact]
-    public void A_segment_deleted_during_a_read_is_missing_and_not_damaged()
+    public void A_segment_deleted_during_a_read_is_missing_and_not_corrupt()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280);
         folder.FlushEach(1, "a", "b", "c");
@@ -149,27 +149,27 @@ public class JournalReaderTests
     [Theory]
     [InlineData(0)]
     [InlineData(JournalRecord.HeaderBytes)]
-    public void A_damaged_record_is_named_and_earlier_ones_are_delivered(int at)
+    public void A_corrupt_record_is_named_and_earlier_ones_are_delivered(int at)
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b", "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + 72 + at] ^= 1;
         var follower = new Follower(folder).ReadAll();
         Assert.Equal(["a"], follower.Bodies);
-        Assert.Equal(JournalReadResult.Damaged, follower.Reading);
+        Assert.Equal(JournalReadResult.Corrupt, follower.Reading);
         Assert.Contains("journal segment 1, offset 8264: the record for entry 2", follower.Problem);
     }
 
     [Theory]
     [InlineData(DiskOutcome.Failed)]
     [InlineData(DiskOutcome.Missing)]
-    public void An_unreadable_or_truncated_segment_is_damaged(DiskOutcome outcome)
+    public void An_unreadable_or_truncated_segment_is_corrupt(DiskOutcome outcome)
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b").Settle();
         folder.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskRead ? outcome : DiskOutcome.Done;
-        Assert.Equal(JournalReadResult.Damaged, new Follower(folder).ReadAll().Reading);
+        Assert.Equal(JournalReadResult.Corrupt, new Follower(folder).ReadAll().Reading);
         folder.Disk.OutcomeOf = _ => DiskOutcome.Done;
         folder.Disk[DiskFileKind.Journal, 1] = folder.Disk[DiskFileKind.Journal, 1][..4150];
-        Assert.Equal(JournalReadResult.Damaged, new Follower(folder).ReadAll().Reading);
+        Assert.Equal(JournalReadResult.Corrupt, new Follower(folder).ReadAll().Reading);
     }
 
     [Fact]
@@ -279,7 +279,7 @@ public class JournalReaderTests
                     foreach (var (at, body) in follower.Portion)
                         if (at.Index <= folder.Journal.FlushedIndex && log[(int)at.Index.Value - 1].At == at)
                             Assert.Equal(log[(int)at.Index.Value - 1].Body, body);
-                    Assert.NotEqual(JournalReadResult.Damaged, follower.Reading);
+                    Assert.NotEqual(JournalReadResult.Corrupt, follower.Reading);
                 }
 
                 void Do(Operation operation, int size)

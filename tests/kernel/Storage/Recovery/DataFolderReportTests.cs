@@ -18,7 +18,7 @@ public class DataFolderReportTests
         var folder = Filled();
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 8);
         var slots = DataFolderReport.Superblock(folder.Disk[DiskFileKind.Superblock]);
-        Assert.Equal([BlockCondition.Valid, BlockCondition.Damaged], slots.Select(slot => slot.Condition));
+        Assert.Equal([BlockCondition.Valid, BlockCondition.Corrupt], slots.Select(slot => slot.Condition));
         var state = slots[0].State;
         Assert.Equal((7UL, StorageHarness.DiskId, 1U, 2UL), (state.Ensemble, state.DiskId, state.Starts, slots[0].Generation));
         Assert.Equal(new(2), Assert.Single(slots[0].Snapshots).Position.Index);
@@ -28,7 +28,7 @@ public class DataFolderReportTests
     }
 
     [Fact]
-    public void Every_record_of_a_segment_is_shown_and_damage_is_named_by_its_offset()
+    public void Every_record_of_a_segment_is_shown_and_corruption_is_named_by_its_offset()
     {
         var folder = Filled();
         var file = folder.Disk[DiskFileKind.Journal, 1];
@@ -41,7 +41,7 @@ public class DataFolderReportTests
 
         file[8270] ^= 1;
         report = DataFolderReport.Segment(1, StorageHarness.DiskId, file);
-        Assert.Equal([BlockCondition.Valid, BlockCondition.Damaged, BlockCondition.Valid],
+        Assert.Equal([BlockCondition.Valid, BlockCondition.Corrupt, BlockCondition.Valid],
             report.Records.Select(record => record.Condition));
         Assert.Equal((8264L, 72L), (report.Records[1].Offset, report.Records[1].Bytes));
         Assert.Empty(DataFolderReport.Segment(1, StorageHarness.DiskId, []).Records);
@@ -62,7 +62,7 @@ public class DataFolderReportTests
             chunks.Select(chunk => chunk.Kind));
         Assert.Equal(new(2), chunks[0].Position.Index);
         file[chunks[1].Offset + 42] ^= 1;
-        Assert.Equal(BlockCondition.Damaged, DataFolderReport.Chunk(1, chunks[1].Offset, file.AsSpan((int)chunks[1].Offset)).Condition);
+        Assert.Equal(BlockCondition.Corrupt, DataFolderReport.Chunk(1, chunks[1].Offset, file.AsSpan((int)chunks[1].Offset)).Condition);
         Assert.Equal(BlockCondition.Blank, DataFolderReport.Chunk(1, 0, []).Condition);
     }
 }

@@ -5,7 +5,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// The journal truncated at any place, and with any damaged sector. Recovery must never return wrong data.
+/// The journal truncated at any place, and with any corrupt sector. Recovery must never return wrong data.
 /// </summary>
 public class RecoveryProperties
 {
@@ -188,7 +188,7 @@ public class RecoveryProperties
                     next.Disk.Flip(kind, number, sector);
                     var verdict = next.Recover();
                     var where = $"{kind} {number} sector {sector}: {verdict} {next.Recovery.Refusal}";
-                    Assert.True(verdict is RecoveryResult.Recovered or RecoveryResult.Damaged, where);
+                    Assert.True(verdict is RecoveryResult.Recovered or RecoveryResult.Corrupt, where);
                     var start = next.Sink.Snapshot.Count == 0 ? 0 : history.Snapshot;
                     Assert.Equal(bodies.Skip(start).Take(next.Bodies.Length), next.Bodies);
                     var recovered = start + next.Bodies.Length;

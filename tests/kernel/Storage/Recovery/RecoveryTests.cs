@@ -75,7 +75,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_missing_segment_in_the_middle_is_damage()
+    public void A_missing_segment_in_the_middle_is_corruption()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280);
         folder.Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Settle().Append(1, "d").Settle();
@@ -83,12 +83,12 @@ public class RecoveryTests
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("entry 2", next.Recovery.Refusal);
-        Assert.Equal(new(1), next.Recovery.Damage!.LastGood.Index);
-        Assert.Equal(new(3), next.Recovery.Damage.Flushed);
+        Assert.Equal(new(1), next.Recovery.Corruption!.LastGood.Index);
+        Assert.Equal(new(3), next.Recovery.Corruption.Flushed);
     }
 
     [Fact]
-    public void A_missing_first_segment_is_damage()
+    public void A_missing_first_segment_is_corruption()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b");
         folder.Disk.Remove(DiskFileKind.Journal, 1);
@@ -158,7 +158,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void Surviving_records_of_a_torn_batch_after_a_lost_one_are_no_damage()
+    public void Surviving_records_of_a_torn_batch_after_a_lost_one_are_not_corruption()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.Append(1, new string('b', 600), new string('c', 600), new string('d', 600)).Submit().PerformOne();
@@ -174,7 +174,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_bad_sector_in_the_last_batch_before_a_pause_is_damage()
+    public void A_bad_sector_in_the_last_batch_before_a_pause_is_corruption()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "k").Rest();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
@@ -185,15 +185,15 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_bad_sector_before_the_last_batch_is_damage_even_without_a_mark()
+    public void A_bad_sector_before_the_last_batch_is_corruption_even_without_a_mark()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Settle();
         Assert.Equal(LogPosition.Start, folder.Journal.Marked);
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Equal(new(2), next.Recovery.Damage!.Flushed);
-        Assert.Equal(8264, next.Recovery.Damage.Offset);
+        Assert.Equal(new(2), next.Recovery.Corruption!.Flushed);
+        Assert.Equal(8264, next.Recovery.Corruption.Offset);
     }
 
     [Fact]
@@ -259,7 +259,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_journal_that_contradicts_the_snapshot_is_damage()
+    public void A_journal_that_contradicts_the_snapshot_is_corruption()
     {
         var ours = StorageHarness.Founded().Append(4, "a", "b", "c", "d").Rest();
         var theirs = StorageHarness.Founded().Append(4, "a").Append(5, "B", "C");
@@ -287,7 +287,7 @@ public class RecoveryTests
         ours.Settle();
         ours.Superblock.Write(ours.Superblock.State.WithSnapshot(pointer, 1) with { FirstSegment = 2 }, ours.Effects);
         ours.Settle();
-        ours.Disk.Flip(DiskFileKind.Journal, 1, 0);   // damage in irrelevant data has no effect
+        ours.Disk.Flip(DiskFileKind.Journal, 1, 0);   // corruption in irrelevant data has no effect
         var next = ours.Restarted();
         Assert.Empty(next.Bodies);
         Assert.False(next.Disk.Has(DiskFileKind.Journal, 1));
@@ -328,8 +328,8 @@ public class RecoveryTests
     [Fact]
     public void An_entry_that_contains_the_bytes_of_a_record_is_not_taken_for_one()
     {
-        // With a forged record, a client could make an incomplete write look like damage. This requires the disk id, which clients do not
-        // know.
+        // With a forged record, a client could make an incomplete write look like corruption. This requires the disk id, which clients do
+        // not know.
         var forged = new byte[JournalRecord.HeaderBytes];
         JournalRecord.Write(forged, new(new(9), new(1), default, default, 1, 0, 0, default), []);
         JournalRecord.Seal(forged, 1, new(8), JournalRecord.SaltOf(0));

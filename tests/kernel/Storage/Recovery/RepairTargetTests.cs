@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// A member of an ensemble with a damaged journal or snapshot: the data that it keeps, and the repair target that it records
+/// A member of an ensemble with a corrupt journal or snapshot: the data that it keeps, and the repair target that it records
 /// (kernel/docs/design.md#corrupt-members).
 /// </summary>
 public class RepairTargetTests
@@ -40,15 +40,15 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void Damage_keeps_the_intact_prefix_and_the_position_that_was_flushed()
+    public void Corruption_keeps_the_intact_prefix_and_the_position_that_was_flushed()
     {
         var folder = TenEntries();
         Rot(folder, 5);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Equal(["a", "b", "c", "d"], next.Bodies);
         Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
         Assert.Equal(new(4), next.Journal.FlushedIndex);
-        Assert.Equal(new(4), next.Recovery.Damage!.LastGood.Index);
+        Assert.Equal(new(4), next.Recovery.Corruption!.LastGood.Index);
         Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("the record for entry 5 is corrupt", StringComparison.Ordinal));
         Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("holds entry 10 again", StringComparison.Ordinal));
     }
@@ -58,7 +58,7 @@ public class RepairTargetTests
     {
         var folder = TenEntries(segmentBytes: 8280);
         folder.Disk.Remove(DiskFileKind.Journal, 10);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Equal(RepairTarget.Unknown, Of(next));
         Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("it does not vote", StringComparison.Ordinal));
         next = Started(next, RecoveryResult.Recovered);
@@ -73,7 +73,7 @@ public class RepairTargetTests
         var folder = TenEntries();
         var mark = folder.Last;
         Rot(folder, 5);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         foreach (var body in (string[])["e", "f", "g", "h", "i"])
         {
             next.Append(4, body).Rest();
@@ -95,7 +95,7 @@ public class RepairTargetTests
     {
         var folder = TenEntries();
         Rot(folder, 5);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         next.Append(4, "E", "F").Rest();
         next = Started(next, RecoveryResult.Recovered);
         Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
@@ -109,37 +109,37 @@ public class RepairTargetTests
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record
         Rot(folder, 3);                                                                        // shows that there was a second
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Equal(["a"], next.Bodies);
         Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
     }
 
-    /// <summary>The first start lowers the tail mark, so the second start finds the same damage with less evidence.</summary>
+    /// <summary>The first start lowers the tail mark, so the second start finds the same corruption with less evidence.</summary>
     [Fact]
     public void A_restart_before_the_repair_keeps_the_target()
     {
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Rest();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record
         Rot(folder, 3);
-        var next = Started(folder, RecoveryResult.Damaged).Rest();
-        Assert.Equal(RepairTarget.Until(folder.Last), Of(Started(next, RecoveryResult.Damaged)));
+        var next = Started(folder, RecoveryResult.Corrupt).Rest();
+        Assert.Equal(RepairTarget.Until(folder.Last), Of(Started(next, RecoveryResult.Corrupt)));
     }
 
     [Fact]
-    public void An_earlier_target_does_not_stand_for_damaged_entries_of_a_later_term()
+    public void An_earlier_target_does_not_stand_for_corrupt_entries_of_a_later_term()
     {
         var folder = TenEntries();
         Rot(folder, 2);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         next.Append(5, "b").Settle().Append(5, "c").Settle().Append(5, "d").Settle();
         var segment = next.Disk[DiskFileKind.Journal, 2];
         segment[SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;                              // destroys the record of c
         segment[SegmentHeader.RecordsAt + 2 * OneRecord + JournalRecord.HeaderBytes] ^= 1;   // shows only the index of c
-        Assert.Equal(RepairTarget.Until(next.Last), Of(Started(next, RecoveryResult.Damaged)));
+        Assert.Equal(RepairTarget.Until(next.Last), Of(Started(next, RecoveryResult.Corrupt)));
     }
 
     [Fact]
-    public void Intact_records_of_a_torn_batch_after_the_damage_are_not_part_of_the_target()
+    public void Intact_records_of_a_torn_batch_after_the_corruption_are_not_part_of_the_target()
     {
         var folder = TenEntries();
         var mark = folder.Last;
@@ -148,7 +148,7 @@ public class RepairTargetTests
         var sector = 0;
         folder.Disk.Crash(() => sector++ != 1);   // a sector of the second one is lost
         Rot(folder, 5);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         Assert.InRange(Of(next).Position.Index.Value, mark.Index.Value, mark.Index.Value + 1);
     }
 
@@ -159,25 +159,25 @@ public class RepairTargetTests
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);
         var torn = folder.Disk.Copy();
-        var clean = Started(folder, RecoveryResult.Damaged);
+        var clean = Started(folder, RecoveryResult.Corrupt);
         Assert.Equal(RepairTarget.Unknown, Of(clean));
         Assert.Equal(11, clean.Bodies.Length);
         torn[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + 10 * OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(torn) { IsAlone = false };
-        Assert.Equal(RecoveryResult.Damaged, next.Recover());
+        Assert.Equal(RecoveryResult.Corrupt, next.Recover());
         Assert.Equal(RepairTarget.Unknown, Of(next));
         Assert.Equal(10, next.Bodies.Length);
     }
 
     [Fact]
-    public void Repeated_damage_keeps_the_later_target()
+    public void Repeated_corruption_keeps_the_later_target()
     {
         var folder = TenEntries();
         Rot(folder, 8);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         next.Append(4, "h").Rest();
         Rot(next, 2);
-        next = Started(next, RecoveryResult.Damaged);
+        next = Started(next, RecoveryResult.Corrupt);
         Assert.Equal(["a"], next.Bodies);
         Assert.Equal(folder.Last, Of(next).Position);
 
@@ -217,14 +217,14 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_damaged_only_snapshot_leaves_an_empty_member_with_a_repair_target()
+    public void A_corrupt_only_snapshot_leaves_an_empty_member_with_a_repair_target()
     {
         var folder = TenEntries(segmentBytes: 8280 + 2 * OneRecord);
         folder.TakeSnapshot(1, "state of ten");
         folder.Append(4, "k", "l").Rest();
         var mark = folder.Last;
         folder.Disk.Flip(DiskFileKind.Snapshot, 1, 0);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Empty(next.Bodies);
         Assert.Empty(next.Sink.Snapshot);
         Assert.Equal(RepairTarget.Until(mark), Of(next));
@@ -244,14 +244,14 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_damaged_snapshot_and_a_damaged_journal_leave_the_target_of_the_journal()
+    public void A_corrupt_snapshot_and_a_corrupt_journal_leave_the_target_of_the_journal()
     {
         var folder = TenEntries(segmentBytes: 64 << 10);
         folder.TakeSnapshot(1, "state of ten");
         folder.Append(4, "k").Settle().Append(4, "l").Settle().Append(4, "m").Rest();
         folder.Disk.Flip(DiskFileKind.Snapshot, 1, 0);
         Rot(folder, 12);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Empty(next.Bodies);
         Assert.Equal(folder.Last, Of(next).Position);
     }
@@ -267,12 +267,12 @@ public class RepairTargetTests
         folder.Append(1, "f").Rest();
         folder.Disk.Flip(DiskFileKind.Snapshot, 2, 0);
         folder.Disk.Remove(DiskFileKind.Journal, 3);
-        var next = Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Equal(["header state", "ab", "trailer sum"], next.Sink.Snapshot);
         Assert.Empty(next.Bodies);
         Assert.Equal(folder.Last, Of(next).Position);
         Assert.Equal(1UL, next.Superblock.State.Snapshot.Number);
-        Assert.Equal(Of(next), Of(Started(next, RecoveryResult.Damaged)));
+        Assert.Equal(Of(next), Of(Started(next, RecoveryResult.Corrupt)));
     }
 
     [Fact]
@@ -292,7 +292,7 @@ public class RepairTargetTests
         {
             var folder = TenEntries();
             Rot(folder, 5);
-            var next = Started(folder, RecoveryResult.Damaged);
+            var next = Started(folder, RecoveryResult.Corrupt);
             next.Append(4, "e").Rest();
             next.Disk.Flip(DiskFileKind.Superblock, 0, slot * 8);
             next = Started(next, RecoveryResult.Recovered);

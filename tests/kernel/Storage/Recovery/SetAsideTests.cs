@@ -15,7 +15,7 @@ public class SetAsideTests
         return folder.Append(4, "k", "l").Rest();
     }
 
-    private static StorageHarness WithDamagedSnapshot()
+    private static StorageHarness WithCorruptSnapshot()
     {
         var folder = WithSnapshot();
         folder.Disk.Flip(DiskFileKind.Snapshot, 1, 0);
@@ -44,7 +44,7 @@ public class SetAsideTests
     [InlineData(DiskOutcome.Failed), InlineData(DiskOutcome.Missing)]
     public void Any_needed_read_that_fails_ends_the_start_and_changes_nothing(DiskOutcome outcome)
     {
-        var folder = Started(WithDamagedSnapshot(), RecoveryResult.Damaged).Append(4, "a", "b").Rest();
+        var folder = Started(WithCorruptSnapshot(), RecoveryResult.Corrupt).Append(4, "a", "b").Rest();
         folder.TakeSnapshot(1, "state of two");
         folder.Append(4, "c").Rest();
         var (before, failing, reads) = (folder.Disk.Contents(), 0, 0);
@@ -66,7 +66,7 @@ public class SetAsideTests
     {
         for (var requests = 0; requests < 40; requests++)
         {
-            var folder = WithDamagedSnapshot();
+            var folder = WithCorruptSnapshot();
             var before = folder.Disk.Contents();
             new StorageHarness(folder.Disk) { IsAlone = false }.StartAndCrash(requests, () => requests % 2 == 0);
             var next = new StorageHarness(folder.Disk) { IsAlone = false }.Restarted();
@@ -79,7 +79,7 @@ public class SetAsideTests
     [InlineData(EffectKind.DiskWrite), InlineData(EffectKind.DiskSetAside)]
     public void Without_space_for_the_copy_the_start_ends_and_deletes_nothing(EffectKind failing)
     {
-        var folder = WithDamagedSnapshot();
+        var folder = WithCorruptSnapshot();
         var files = folder.Disk.Files;
         folder.Disk.OutcomeOf = request => request.Kind == failing ? DiskOutcome.Full : DiskOutcome.Done;
         Assert.Contains("no space left", Started(folder, RecoveryResult.Refused).Recovery.Refusal);
@@ -89,8 +89,8 @@ public class SetAsideTests
     [Fact]
     public void The_copy_is_deleted_when_its_last_entry_is_applied_and_flushed_again()
     {
-        var folder = WithDamagedSnapshot();
-        Started(folder, RecoveryResult.Damaged);
+        var folder = WithCorruptSnapshot();
+        Started(folder, RecoveryResult.Corrupt);
         var next = Started(folder, RecoveryResult.Recovered);
         next.Recovery.SetAside.Applied(folder.Last with { Chain = 1 });
         Assert.False(Deletes(next, flushed: 12));
@@ -103,30 +103,30 @@ public class SetAsideTests
     [InlineData(4, 11, false), InlineData(4, 12, false), InlineData(4, 13, true), InlineData(5, 13, false)]
     public void A_received_snapshot_contains_the_copy_if_it_continues_its_term(uint term, ulong index, bool contains)
     {
-        var next = Started(WithDamagedSnapshot(), RecoveryResult.Damaged);
+        var next = Started(WithCorruptSnapshot(), RecoveryResult.Corrupt);
         next.Recovery.SetAside.Installed(new(new(index), new(term), Chain: 1));
         Assert.Equal(contains, Deletes(next, flushed: 20));
     }
 
     [Fact]
-    public void Only_the_operator_deletes_a_copy_whose_manifest_is_damaged()
+    public void Only_the_operator_deletes_a_copy_whose_manifest_is_corrupt()
     {
-        var folder = WithDamagedSnapshot();
-        Started(folder, RecoveryResult.Damaged).Disk.Flip(DiskFileKind.SetAsideManifest, 0, 0);
+        var folder = WithCorruptSnapshot();
+        Started(folder, RecoveryResult.Corrupt).Disk.Flip(DiskFileKind.SetAsideManifest, 0, 0);
         var next = Started(folder, RecoveryResult.Recovered);
         next.Recovery.SetAside.Applied(folder.Last);
         Assert.False(Deletes(next, flushed: 12));
     }
 
     [Fact]
-    public void Damage_during_the_repair_adds_to_the_copy_and_replaces_nothing()
+    public void Corruption_during_the_repair_adds_to_the_copy_and_replaces_nothing()
     {
         var folder = TenEntries(segmentBytes: 8280);
         Rot(folder, 1, segment: 5);
         var before = folder.Disk.Contents();
-        Started(folder, RecoveryResult.Damaged);
-        Rot(Started(folder, RecoveryResult.Damaged).Append(4, "e").Rest(), 1, segment: 11);
-        Assert.Equal(folder.Last, Started(folder, RecoveryResult.Damaged).Recovery.SetAside.End);
+        Started(folder, RecoveryResult.Corrupt);
+        Rot(Started(folder, RecoveryResult.Corrupt).Append(4, "e").Rest(), 1, segment: 11);
+        Assert.Equal(folder.Last, Started(folder, RecoveryResult.Corrupt).Recovery.SetAside.End);
         var copy = SetAsideOf(folder.Disk);
         Assert.True(copy.Has(DiskFileKind.Journal, 11));
         copy.Remove(DiskFileKind.Journal, 11);
@@ -138,7 +138,7 @@ public class SetAsideTests
     {
         var folder = TenEntries();
         Rot(folder, 5);
-        var next = Started(Started(folder, RecoveryResult.Damaged).Append(5, "E", "F").Rest(), RecoveryResult.Recovered);
+        var next = Started(Started(folder, RecoveryResult.Corrupt).Append(5, "E", "F").Rest(), RecoveryResult.Recovered);
         next.Superblock.Write(next.Superblock.State, next.Effects);
         Rot(next.Settle(), 1, segment: 2);
         var before = folder.Disk.Contents();
@@ -146,6 +146,6 @@ public class SetAsideTests
         Assert.Equal(before, folder.Disk.Contents());
         foreach (var (kind, number) in folder.Disk.Files.Where(static file => file.Kind >= DiskFileKind.SetAsideSuperblock))
             folder.Disk.Remove(kind, number);
-        Started(folder, RecoveryResult.Damaged);
+        Started(folder, RecoveryResult.Corrupt);
     }
 }

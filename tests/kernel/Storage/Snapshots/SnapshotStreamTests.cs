@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>The transfer of a complete snapshot from one member to another, with lost, repeated and damaged parts.</summary>
+/// <summary>The transfer of a complete snapshot from one member to another, with lost, repeated and corrupt parts.</summary>
 public class SnapshotStreamTests
 {
     private static readonly string[] Records = [.. Enumerable.Range(0, 900).Select(i => $"record {i} {new string('x', i % 700)}")];
@@ -240,10 +240,10 @@ public class SnapshotStreamTests
                     transfer.Take(source.Offset, transfer.From.Disk[DiskFileKind.Snapshot, transfer.Theirs.Number]
                         [(int)source.Offset..(int)(source.Offset + source.Length)]);
             }
-            Assert.Equal(SnapshotSourceResult.Damaged, how);
+            Assert.Equal(SnapshotSourceResult.Corrupt, how);
             Assert.Contains("snapshot 1, offset ", source.Problem);
             Assert.Equal(SnapshotProgress.Writing, transfer.Receiver.Progress);
-            transfer.Receiver.Abandon("the source is damaged", transfer.To.Effects);
+            transfer.Receiver.Abandon("the source is corrupt", transfer.To.Effects);
             transfer.To.Settle();
             transfer.From.Disk.Flip(DiskFileKind.Snapshot, transfer.Theirs.Number, sector);
         }
@@ -256,7 +256,7 @@ public class SnapshotStreamTests
     {
         var transfer = new Transfer("one");
         transfer.From.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskRead ? outcome : DiskOutcome.Done;
-        Assert.Equal(SnapshotSourceResult.Damaged, transfer.Read(0, 1000, out _));
+        Assert.Equal(SnapshotSourceResult.Corrupt, transfer.Read(0, 1000, out _));
         Assert.Contains("could not be read", transfer.Source.Problem);
     }
 
@@ -349,7 +349,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_chunk_that_is_damaged_repeatedly_ends_the_transfer()
+    public void A_chunk_that_is_corrupted_repeatedly_ends_the_transfer()
     {
         var transfer = new Transfer("one");
         transfer.Begin();
@@ -369,7 +369,7 @@ public class SnapshotStreamTests
         Gen.OneOf(Gen.Int[40, 3000], Gen.Int[40, 400_000]), Gen.Int[0, 1 << 20]);
 
     [Fact]
-    public void Despite_lost_repeated_and_damaged_portions_a_finished_snapshot_equals_its_source()
+    public void Despite_lost_repeated_and_corrupt_portions_a_finished_snapshot_equals_its_source()
     {
         var genRecords = Gen.OneOf(Gen.Int[0, 900].Array[0, 30], Gen.Int[0, 300_000].Array[0, 6]);
         Gen.Select(genRecords, GenDeed.Array[0, 40], Gen.Int[40, 500_000]).Sample((lengths, operations, last) =>

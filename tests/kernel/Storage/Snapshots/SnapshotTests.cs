@@ -152,7 +152,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_damaged_snapshot_is_replaced_by_an_older_one_and_the_journal_after_it()
+    public void A_corrupt_snapshot_is_replaced_by_an_older_one_and_the_journal_after_it()
     {
         var folder = StorageHarness.Founded(segmentBytes: 9728);
         for (var i = 1; i <= 20; i++)
@@ -176,7 +176,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_damaged_snapshot_is_refused_if_the_journal_does_not_begin_at_the_older_one()
+    public void A_corrupt_snapshot_is_refused_if_the_journal_does_not_begin_at_the_older_one()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280);
         folder.FlushEach(1, "a", "b");
@@ -193,7 +193,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void Inconsistent_content_counts_as_damage()
+    public void Inconsistent_content_counts_as_corruption()
     {
         var folder = StorageHarness.Founded();
         folder.TakeSnapshot(2, "good");

@@ -26,7 +26,7 @@ public class SuperblockTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void A_damaged_slot_reverts_neither_the_vote_nor_the_snapshot_pointer(int slot)
+    public void A_corrupt_slot_reverts_neither_the_vote_nor_the_snapshot_pointer(int slot)
     {
         var folder = StorageHarness.Founded().Append(4, "a").Rest();
         var pointer = folder.TakeSnapshot(1, "state of a");
@@ -39,7 +39,7 @@ public class SuperblockTests
             Assert.Equal(new(5), next.Superblock.State.Term);
             Assert.Equal(new(3), next.Superblock.State.VotedFor);
             Assert.Equal(pointer, next.Superblock.State.Snapshot);
-            // The damaged slot was restored, so now the other may be damaged.
+            // The corrupt slot was restored, so now the other may be corrupted.
             var file = folder.Disk[DiskFileKind.Superblock];
             Assert.Equal(SuperblockImage.Bytes(file, 0), SuperblockImage.Bytes(file, 1));
             folder.Disk.Flip(DiskFileKind.Superblock, 0, (slot ^ 1) * SuperblockImage.SlotBytes / CrashingDisk.SectorBytes);

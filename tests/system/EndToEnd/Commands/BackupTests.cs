@@ -169,10 +169,10 @@ public sealed class BackupTests
         await Command(0, "export", "--dir", bare, "--to", folder["exported-again"], "--no-wait");
 
         bytes[5000] ^= 1;
-        await File.WriteAllBytesAsync(folder["damaged"], bytes, cancel);
-        Assert.Contains($"{folder["damaged"]}, offset ", await Command(1, "restore", folder["damaged"], "--to", folder["new"]),
+        await File.WriteAllBytesAsync(folder["corrupt"], bytes, cancel);
+        Assert.Contains($"{folder["corrupt"]}, offset ", await Command(1, "restore", folder["corrupt"], "--to", folder["new"]),
             StringComparison.Ordinal);
-        Assert.Contains("offset ", await Command(3, "inspect", folder["damaged"]), StringComparison.Ordinal);
+        Assert.Contains("offset ", await Command(3, "inspect", folder["corrupt"]), StringComparison.Ordinal);
         Assert.Contains("No corruption found.", await Command(0, "inspect", folder["backup"]), StringComparison.Ordinal);
         foreach (var option in (string[])["--json", "--tree", "--records"])
             Assert.Contains("require a data directory", await Command(1, "inspect", folder["backup"], option), StringComparison.Ordinal);

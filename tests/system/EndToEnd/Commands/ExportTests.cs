@@ -158,8 +158,8 @@ public sealed class ExportTests
         await Command(0, "snapshot", server.Data, "--to", folder["backup"]);
         var bytes = await File.ReadAllBytesAsync(folder["backup"], Cancel);
         bytes[^100] ^= 1;
-        await File.WriteAllBytesAsync(folder["damaged"], bytes, Cancel);
-        await Refused("offset ", folder["damaged"], folder["new"]);
+        await File.WriteAllBytesAsync(folder["corrupt"], bytes, Cancel);
+        await Refused("offset ", folder["corrupt"], folder["new"]);
         Assert.False(Directory.Exists(folder["new"]));
     }
 

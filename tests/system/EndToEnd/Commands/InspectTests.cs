@@ -3,7 +3,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The command quorate inspect: after a crash, with damaged files, and with the folder of a running server.</summary>
+/// <summary>The command quorate inspect: after a crash, with corrupt files, and with the folder of a running server.</summary>
 [Slow]
 public sealed class InspectTests
 {
@@ -42,7 +42,7 @@ public sealed class InspectTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Damage_is_named_and_hides_nothing_else()
+    public async Task Corruption_is_named_and_hides_nothing_else()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await Killed(cancel);

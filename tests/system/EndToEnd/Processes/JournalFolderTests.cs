@@ -60,7 +60,7 @@ public sealed class JournalFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_folder_of_a_journal_is_not_taken_for_a_damaged_data_folder()
+    public async Task The_folder_of_a_journal_is_not_taken_for_a_corrupt_data_folder()
     {
         using var folder = new TempFolder();
         var (logs, cancel) = (folder["logs"], TestContext.Current.CancellationToken);

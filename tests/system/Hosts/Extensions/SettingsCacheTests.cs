@@ -62,7 +62,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Settings_of_another_path_or_from_a_damaged_file_are_not_used()
+    public void Settings_of_another_path_or_from_a_corrupt_file_are_not_used()
     {
         Assert.Throws<InvalidOperationException>(() => StartCutOff("/other", optional: false));
         File.WriteAllText(SavedFile!, "{");

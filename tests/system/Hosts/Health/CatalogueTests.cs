@@ -73,7 +73,7 @@ public sealed class CatalogueTests
         ["file-missing"] = static () => [DiskRules.FileMissing("/data/journal-1")],
         ["journal-mismatch"] = static () => [DiskRules.JournalMismatch(Message)],
         ["myid-changed"] = static () => [DiskRules.MyidChanged(new(1), "/data/myid")],
-        ["files-set-aside"] = static () => [DiskRules.CheckSetAside(["/data/damaged"])],
+        ["files-set-aside"] = static () => [DiskRules.CheckSetAside(["/data/corrupt"])],
         ["port-unavailable"] = static () => [HostRules.PortUnavailable(Message)],
         ["address-lost"] = static () =>
             [HostRules.Describe(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],

@@ -103,7 +103,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task A_caller_starts_from_the_disk_unless_the_list_is_too_old_or_damaged()
+    public async Task A_caller_starts_from_the_disk_unless_the_list_is_too_old_or_corrupt()
     {
         using var folder = new TempFolder();
         using var ensemble = MemoryEnsemble.Start();
@@ -137,10 +137,10 @@ public sealed class ServiceViewTests
             foreach (var file in Directory.GetFiles(folder.Path))
                 await File.WriteAllTextAsync(file, content, Cancel);
             var failed = new TaskCompletionSource<string>();
-            await using var damaged = new ServiceRegistry(callers) { CacheDirectory = folder.Path, CacheFailed = failed.SetResult }
+            await using var corrupt = new ServiceRegistry(callers) { CacheDirectory = folder.Path, CacheFailed = failed.SetResult }
                 .GetView("orders");
             Assert.Contains(folder.Path, await failed.Task.WaitAsync(Cancel), StringComparison.Ordinal);
-            Assert.False(damaged.IsKnown);
+            Assert.False(corrupt.IsKnown);
         }
     }
 

@@ -166,7 +166,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_damaged_folder_is_refused_with_the_reason_of_the_kernel()
+    public async Task A_corrupt_folder_is_refused_with_the_reason_of_the_kernel()
     {
         await using (await RunningServer.Start(_folder.Path, Cancel))
         {

@@ -45,7 +45,7 @@ internal static class FolderDependencies
     {
         [Storage] = ["files", "superblock", "journal", "snapshots", "recovery"],
 
-        [Consensus] = ["log", "quorum", "messages", "tracker", "timing", "rounds", "placement", "damage"],
+        [Consensus] = ["log", "quorum", "messages", "tracker", "timing", "rounds", "placement", "corruption"],
 
         [Frontend] =
             ["statistics", "watches/table", "connections/state", "connections", "auth", "sessions", "flow", "watches", "requests", "admin"],

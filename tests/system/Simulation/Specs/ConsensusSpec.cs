@@ -3,7 +3,7 @@ using CsCheck;
 namespace Quorate.Tests.Simulation.Specs;
 
 /// <summary>The faults of a disk: it is emptied, loses its last entry, or loses that entry and the repair target.</summary>
-internal enum SpecFault { Wipe, Damage, LoseTarget }
+internal enum SpecFault { Wipe, Corruption, LoseTarget }
 
 /// <summary>
 /// Joint consensus, disk ids and repair (simulation/docs/specification.md). A step is a whole exchange of frames, so the model can predict
@@ -59,7 +59,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
                 (state, id) => Append(state, id, NextMembership(state, id)!.Value));
         if (Faults > 0)
             spec = spec.Action("Fault", ids, (state, id) => state.Faults > 0 && state[id].Log.Length > 0, Fail);
-        if (Faults > 0 && Fault == SpecFault.Damage)
+        if (Faults > 0 && Fault == SpecFault.Corruption)
             spec = spec.Action("Fetch", pairs, (state, pair) => state.Faults == 0 && state[pair.To].Target is not null, Fetch);
         return spec;
     }
@@ -185,7 +185,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         return (state with { Faults = state.Faults - 1 }).With(id, Fault switch
         {
             SpecFault.Wipe => new(EmptyLog, server.DiskId + 1),
-            SpecFault.Damage => shorter with { Target = server.Target ?? server.Log },
+            SpecFault.Corruption => shorter with { Target = server.Target ?? server.Log },
             _ => shorter with { HasLostTarget = true },
         });
     }
@@ -193,11 +193,11 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     /// <summary>Repairs a log without a leader, from a server that holds the target or has committed that far.</summary>
     private static ConsensusState Fetch(ConsensusState state, (int From, int To) pair)
     {
-        var (source, damaged) = (state[pair.From], state[pair.To]);
-        var target = damaged.Target!;
-        var answers = damaged.Membership.Has(pair.From) && !source.Leads && source.Membership.Includes(pair.To, damaged.DiskId)
-            && source.Log.Contains(damaged.Log) && (source.Log.Contains(target) || source.Commit >= target.Length);
+        var (source, corrupt) = (state[pair.From], state[pair.To]);
+        var target = corrupt.Target!;
+        var answers = corrupt.Membership.Has(pair.From) && !source.Leads && source.Membership.Includes(pair.To, corrupt.DiskId)
+            && source.Log.Contains(corrupt.Log) && (source.Log.Contains(target) || source.Commit >= target.Length);
         var log = source.Log.Through(Math.Max(source.Commit, target.Length));
-        return answers ? state.With(pair.To, damaged.Learn(source.Term).Store(log, source.Commit)) : state;
+        return answers ? state.With(pair.To, corrupt.Learn(source.Term).Store(log, source.Commit)) : state;
     }
 }

@@ -24,8 +24,8 @@ public class ConsensusSpecTests(ITestOutputHelper output)
 
     [Fact]
     public void A_member_loses_an_entry() => Conform(
-        new(Three, Terms: 2) { Fault = SpecFault.Damage, Faults = 1, Writes = 1 },
-        "A damaged member votes.", state => state[3] is { IsIntact: false, Term: 2, HasVoted: true });
+        new(Three, Terms: 2) { Fault = SpecFault.Corruption, Faults = 1, Writes = 1 },
+        "A corrupt member votes.", state => state[3] is { IsIntact: false, Term: 2, HasVoted: true });
 
     [Fact]
     public void A_member_loses_an_entry_and_its_repair_target() => Conform(
@@ -37,12 +37,12 @@ public class ConsensusSpecTests(ITestOutputHelper output)
     [InlineData(2, 1, false)]
     [InlineData(2, 1, true)]
     public void A_reconfig_in_a_larger_world(int terms, int faults, bool wipes) => Conform(
-        new(Three, terms) { Goal = ServerSet.Of(2, 3), Faults = faults, Fault = wipes ? SpecFault.Wipe : SpecFault.Damage },
+        new(Three, terms) { Goal = ServerSet.Of(2, 3), Faults = faults, Fault = wipes ? SpecFault.Wipe : SpecFault.Corruption },
         "The final membership is committed.", state => !state.Committed.Membership.Has(1));
 
     [Fact(Explicit = true)]
     public void Two_members_lose_entries() => Conform(
-        new(Three, Terms: 2) { Fault = SpecFault.Damage, Faults = 2 },
+        new(Three, Terms: 2) { Fault = SpecFault.Corruption, Faults = 2 },
         "The intact member leads.", state => state[3].Leads && !state[1].IsIntact && !state[2].IsIntact);
 
     private void Conform(ConsensusSpec spec, string purpose, Func<ConsensusState, bool> isReached)

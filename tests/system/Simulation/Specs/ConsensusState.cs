@@ -76,7 +76,7 @@ internal sealed record SpecServer(SpecLog Log, int DiskId = 1)
     public bool KnowsLeader { get; init; }
     public SpecLeadership? Leadership { get; init; }
 
-    /// <summary>The log before the damage, whose end is the repair target.</summary>
+    /// <summary>The log before the corruption, whose end is the repair target.</summary>
     public SpecLog? Target { get; init; }
     public bool HasLostTarget { get; init; }
 
@@ -93,7 +93,7 @@ internal sealed record SpecServer(SpecLog Log, int DiskId = 1)
     public SpecServer Store(SpecLog log, int commit) =>
         this with { Log = log, Commit = Math.Max(Commit, commit), Target = Target is null || log.Reaches(Target) ? null : Target };
 
-    public override string ToString() => $"{(Leads ? "leads " : "")}term {Term}, {Log}, commit {Commit}{(IsIntact ? "" : ", damaged")}";
+    public override string ToString() => $"{(Leads ? "leads " : "")}term {Term}, {Log}, commit {Commit}{(IsIntact ? "" : ", corrupt")}";
 }
 
 /// <summary>The state of <see cref="ConsensusSpec"/>.</summary>

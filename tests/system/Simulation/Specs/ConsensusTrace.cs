@@ -10,7 +10,7 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
 {
     private readonly record struct Seen(
         Raft? Raft, ulong DiskId, Term Term, ServerId Vote, Role Role, ServerId Leader, LogPosition Last, LogIndex Commit,
-        Membership? Membership, bool IsDamaged, bool HasLostTarget);
+        Membership? Membership, bool IsCorrupt, bool HasLostTarget);
 
     private readonly Dictionary<ServerId, Seen> _seen = [];
     private readonly List<(ServerId Id, ulong DiskId)> _diskIds = [];
@@ -54,8 +54,8 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
             else
                 Following(id, before, now);
         }
-        if (now.IsDamaged != before.IsDamaged)
-            Expect($"health[{id}] {(now.IsDamaged ? "!=" : "=")} intact");
+        if (now.IsCorrupt != before.IsCorrupt)
+            Expect($"health[{id}] {(now.IsCorrupt ? "!=" : "=")} intact");
         var mayHaveTruncated = now.Last.Term != before.Last.Term;
         if (now.Last.Index > LogIndex.Zero && now.Membership!.Members.Count > 0
             && (mayHaveTruncated || !now.Membership.Equals(before.Membership)))
@@ -72,8 +72,8 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
             return;
         if (now.DiskId != before.DiskId)
             Do($"Wipe({id})");
-        else if (now.IsDamaged)
-            Do($"{(now.HasLostTarget ? "LoseTarget" : "Damage")}({id}, {now.Last.Index})");
+        else if (now.IsCorrupt)
+            Do($"{(now.HasLostTarget ? "LoseTarget" : "Corruption")}({id}, {now.Last.Index})");
         else
             Do($"StepDown({id})");
         Expect($"last[{id}].index = {now.Last.Index}");

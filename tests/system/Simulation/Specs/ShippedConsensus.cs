@@ -82,19 +82,19 @@ internal sealed class ShippedConsensus
             return;
         }
         var (raft, disk) = (_world[id].Raft, _world[id].Saved);
-        var target = _spec.Fault == SpecFault.Damage ? RepairTarget.Until(raft.Log.LastPosition) : RepairTarget.Unknown;
+        var target = _spec.Fault == SpecFault.Corruption ? RepairTarget.Until(raft.Log.LastPosition) : RepairTarget.Unknown;
         _targets = _targets.With(id, raft.IsIntact ? target : _targets[id].And(target));
         disk.Journal.RemoveAt(disk.Journal.Count - 1);
         disk.Commit = raft.Committed;
         _world.Start(id, repairTarget: _targets[id]);
     }
 
-    /// <summary>Lets a damaged server time out. A restart would set its clock back, so the model fetches only after all faults.</summary>
-    private void Fetch(RaftMember source, RaftMember damaged)
+    /// <summary>Lets a corrupt server time out. A restart would set its clock back, so the model fetches only after all faults.</summary>
+    private void Fetch(RaftMember source, RaftMember corrupt)
     {
-        damaged.Now = damaged.Now with { Instant = damaged.Raft.NextDeadline };
-        damaged.Step(static () => { });
-        Exchange((flight, _) => flight.To == source.Id || flight.To == damaged.Id);
+        corrupt.Now = corrupt.Now with { Instant = corrupt.Raft.NextDeadline };
+        corrupt.Step(static () => { });
+        Exchange((flight, _) => flight.To == source.Id || flight.To == corrupt.Id);
     }
 
     /// <summary>Completes disk requests and delivers the chosen frames until none is left. Other frames are lost.</summary>
@@ -130,7 +130,7 @@ internal sealed class ShippedConsensus
         if ((int)raft.Log.Last.Value != model.Log.Length || raft.Log.LastTerm.Value != model.Log.Term)
             return $"has a log that ends with entry {raft.Log.Last} of term {raft.Log.LastTerm}";
         if (raft.IsIntact != model.IsIntact)
-            return raft.IsIntact ? "is intact" : "is damaged";
+            return raft.IsIntact ? "is intact" : "is corrupt";
         return raft.Membership.Voters.SequenceEqual(Members(model.Membership.Incoming, model.Membership))
             && raft.Membership.Outgoing.SequenceEqual(Members(model.Membership.Outgoing, model.Membership))
             ? null

@@ -58,9 +58,9 @@ public class TraceTests
     }
 
     [Fact]
-    public Task The_consensus_model_allows_a_run_with_damage_and_repair()
+    public Task The_consensus_model_allows_a_run_with_corruption_and_repair()
     {
-        var trace = Record(new ConsensusTrace(Repairs), "Damage(", "Fetch(", "LoseTarget(", "EndRepair(");
+        var trace = Record(new ConsensusTrace(Repairs), "Corrupt(", "Fetch(", "LoseTarget(", "EndRepair(");
         return Murphi.AssertHolds("consensus", trace.Constants, trace.Steps);
     }
 

@@ -133,7 +133,7 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
-    public void A_JKS_file_that_names_a_huge_length_is_reported_as_damaged()
+    public void A_JKS_file_that_names_a_huge_length_is_reported_as_corrupt()
     {
         // Version 2, one certificate "a" of the type X.509, and its length.
         var head = Convert.FromHexString("feedfeed" + "00000002" + "00000001" + "00000002000161" + "0000000000000000" + "0005582e353039");
@@ -142,7 +142,7 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
-    public void A_JKS_file_that_is_cut_off_is_reported_as_damaged()
+    public void A_JKS_file_that_is_cut_off_is_reported_as_corrupt()
     {
         File.WriteAllBytes(_folder["store"], Convert.FromHexString("feedfeed" + "00000002" + "7fffffff"));
         Assert.Contains("the file is corrupt", Refusal(_folder["store"], null), StringComparison.Ordinal);

@@ -40,7 +40,7 @@ public sealed class TrustTests : IAsyncDisposable
     [InlineData(SslProtocols.Tls12, 23)]
     [InlineData(SslProtocols.Tls13, 21)]
     [InlineData(SslProtocols.Tls13, 23)]
-    public async Task A_damaged_record_closes_the_connection(SslProtocols protocol, int recordType)
+    public async Task A_corrupt_record_closes_the_connection(SslProtocols protocol, int recordType)
     {
         var cancel = TestContext.Current.CancellationToken;
         await _port.Start();

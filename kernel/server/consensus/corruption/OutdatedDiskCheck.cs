@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Consensus;
 /// Invariant: a committed entry that a member's disk had stays in its log, or in the snapshot that replaces the log. No later leader lacks
 /// the entry, so none truncates it. "You had committed entry i" is therefore true in every later term, however late it arrives. A log that
 /// ends before i proves that the disk is an older copy, and the member concludes that itself. A member that knows that its journal is
-/// damaged (<see cref="RepairTarget"/>) is repaired instead, and a member that acknowledges before it flushes may lose entries.
+/// corrupt (<see cref="RepairTarget"/>) is repaired instead, and a member that acknowledges before it flushes may lose entries.
 /// </para>
 /// <para>
 /// The member trusts only its own proofs: each acknowledgement carries one that no other member can make (<see cref="AcknowledgedEntry"/>),

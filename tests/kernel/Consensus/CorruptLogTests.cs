@@ -5,12 +5,12 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>Members that lost acknowledged entries, whose logs contradict each other, or that have another identity.</summary>
-public class DamagedLogTests
+public class CorruptLogTests
 {
     [Fact]
-    public void A_damaged_member_votes_by_the_log_that_it_had()
+    public void A_corrupt_member_votes_by_the_log_that_it_had()
     {
-        var (world, mark) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world.Stop(1);
         world.Start(3, disk, repairTarget: new(mark, IsUnknown: false));
         // Member 2 has all entries and is elected. A member without the entries would not be, because member 3 refuses it.
@@ -22,11 +22,11 @@ public class DamagedLogTests
         Assert.Contains("c", world[3].Applied);
     }
 
-    /// <summary>The journal can reach the disk before the superblock with its term, and be damaged afterwards.</summary>
+    /// <summary>The journal can reach the disk before the superblock with its term, and be corrupted afterwards.</summary>
     [Fact]
-    public void A_damaged_member_starts_in_the_term_of_the_entries_that_it_lost()
+    public void A_corrupt_member_starts_in_the_term_of_the_entries_that_it_lost()
     {
-        var (world, mark) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world.Stop(1);
         world.Stop(2);
         var lost = mark with { Term = disk.Term.Next };
@@ -35,9 +35,9 @@ public class DamagedLogTests
     }
 
     [Fact]
-    public void A_damaged_member_is_no_candidate_before_its_repair_is_complete()
+    public void A_corrupt_member_is_no_candidate_before_its_repair_is_complete()
     {
-        var (world, mark) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world.Stop(1);
         world.Stop(2);
         world.Start(3, disk, repairTarget: new(mark, IsUnknown: false));
@@ -47,7 +47,7 @@ public class DamagedLogTests
     }
 
     [Fact]
-    public void Two_members_with_damage_at_different_places_do_not_stop_the_ensemble()
+    public void Two_members_with_corruption_at_different_places_do_not_stop_the_ensemble()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -70,9 +70,9 @@ public class DamagedLogTests
     }
 
     [Fact]
-    public void An_observer_repairs_damaged_voters_with_entries_that_the_intact_one_never_had()
+    public void An_observer_repairs_corrupt_voters_with_entries_that_the_intact_one_never_had()
     {
-        var world = DamagedVoters(observerHasAll: true, entries: 8, limits: null);
+        var world = CorruptVoters(observerHasAll: true, entries: 8, limits: null);
         Assert.Contains(world.Elect().Id.Value, (byte[])[1, 3]);
         world.Run(world.Settings.HeartbeatInterval * 3);
         Assert.All(world.All, member => Assert.True(member.Raft.IsIntact));
@@ -84,13 +84,13 @@ public class DamagedLogTests
     [Fact]
     public void A_reply_that_restores_no_entry_is_not_followed_by_another_request_at_once()
     {
-        var world = DamagedVoters(observerHasAll: true, entries: 8, limits: null);
-        var (damaged, observer) = (world[1], world[4]);
+        var world = CorruptVoters(observerHasAll: true, entries: 8, limits: null);
+        var (corrupt, observer) = (world[1], world[4]);
         var effects = new Effects();
         var reply = new AppendWriter(
-            effects, PeerKind.RepairEntries, observer.Raft.Identity, observer.Raft.Term, damaged.Raft.Log.LastPosition,
+            effects, PeerKind.RepairEntries, observer.Raft.Identity, observer.Raft.Term, corrupt.Raft.Log.LastPosition,
             world.Limits.PeerFrameBytes);
-        damaged.Receive(observer.Id, effects.Arena[reply.Seal(damaged.Raft.Committed, round: 0)].ToArray());
+        corrupt.Receive(observer.Id, effects.Arena[reply.Seal(corrupt.Raft.Committed, round: 0)].ToArray());
         Assert.Empty(world.Frames);
     }
 
@@ -106,7 +106,7 @@ public class DamagedLogTests
             IdentityBytes = 0,
             PeerFrameBytes = 4096,
         };
-        var world = DamagedVoters(observerHasAll: true, entries: 400, limits);
+        var world = CorruptVoters(observerHasAll: true, entries: 400, limits);
         for (var i = 0; i < 100 && !(world[1].Raft.IsIntact && world[3].Raft.IsIntact); i++)
         {
             world.Run(world.Settings.HeartbeatInterval);
@@ -122,7 +122,7 @@ public class DamagedLogTests
     [Fact]
     public void A_member_without_the_repair_target_sends_no_repair_entries()
     {
-        var world = DamagedVoters(observerHasAll: false, entries: 8, limits: null);
+        var world = CorruptVoters(observerHasAll: false, entries: 8, limits: null);
         world.Run(world.ElectionTimeout * 6);
         Assert.False(world.HasLeader);
         Assert.Equal(new(3), world[1].Raft.Log.Last);
@@ -132,7 +132,7 @@ public class DamagedLogTests
     [Fact]
     public void A_repair_target_is_reached_when_the_disk_has_its_entry()
     {
-        var (world, mark) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world[3].IsDiskSlow = true;
         world.Start(3, disk, repairTarget: new(mark, IsUnknown: false)).IsDiskSlow = true;
         world.Run(world.Settings.HeartbeatInterval * 3);
@@ -146,7 +146,7 @@ public class DamagedLogTests
     [Fact]
     public void A_member_with_an_unknown_repair_target_neither_votes_nor_counts()
     {
-        var (world, _) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         world.Start(3, disk, repairTarget: new(default, IsUnknown: true));
         world.Cut(1, 2);
         world.Run(world.Settings.HeartbeatInterval * 2);
@@ -165,7 +165,7 @@ public class DamagedLogTests
     [Fact]
     public void A_member_with_an_unknown_repair_target_counts_again_when_a_confirmed_leader_has_updated_it()
     {
-        var (world, _) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         world.Start(3, disk, repairTarget: new(default, IsUnknown: true));
         world.Run(world.Settings.HeartbeatInterval * 3);
         Assert.True(world[3].Raft.IsIntact);
@@ -178,7 +178,7 @@ public class DamagedLogTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Truncated_entries_that_damage_brings_back_are_not_committed(bool isTargetKnown)
+    public void Truncated_entries_that_corruption_brings_back_are_not_committed(bool isTargetKnown)
     {
         var world = new RaftWorld(3);
         world.Elect(1);
@@ -202,7 +202,7 @@ public class DamagedLogTests
     [Fact]
     public void Entries_acknowledged_during_a_repair_are_committed_when_it_ends()
     {
-        var (world, _) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         world.Start(3, disk, repairTarget: new(default, IsUnknown: true));
         world[2].IsDiskSlow = true;
         world[1].Propose("d");
@@ -213,14 +213,14 @@ public class DamagedLogTests
     [Fact]
     public void Entries_acknowledged_before_a_second_loss_do_not_repair_it()
     {
-        var (world, _) = Damaged(member: 3, keep: 1, out var disk);
+        var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         var early = new SavedDisk { Term = disk.Term, Vote = disk.Vote, Commit = new(1) };
         early.Journal.AddRange(disk.Journal);
         world.Start(3, disk, repairTarget: new(default, IsUnknown: true)).IsDiskSlow = true;
         world.Run(world.Settings.HeartbeatInterval * 2);
         while (world[3].DiskWaiting > 0)
             world[3].FinishDisk();
-        // All entries are on the disk and acknowledged. Before the leader confirms the repair, the log is damaged again.
+        // All entries are on the disk and acknowledged. Before the leader confirms the repair, the log is corrupted again.
         world.DeliverOnce();
         world.Start(3, early, repairTarget: new(default, IsUnknown: true)).IsDiskSlow = true;
         world.Run(world.Settings.HeartbeatInterval * 3);
@@ -357,7 +357,7 @@ public class DamagedLogTests
     }
 
     /// <summary>Creates three members with three committed entries. The disk of one of them has kept only the first entries.</summary>
-    private static (RaftWorld World, LogPosition Mark) Damaged(int member, int keep, out SavedDisk disk)
+    private static (RaftWorld World, LogPosition Mark) Corrupt(int member, int keep, out SavedDisk disk)
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -374,7 +374,7 @@ public class DamagedLogTests
     /// Creates members 1 and 3 with committed entries that member 2 has never seen. Then 1 and 3 lose entries from different places on, and
     /// all members restart.
     /// </summary>
-    private static RaftWorld DamagedVoters(bool observerHasAll, int entries, Limits? limits)
+    private static RaftWorld CorruptVoters(bool observerHasAll, int entries, Limits? limits)
     {
         var world = new RaftWorld(3, observers: 1, limits: limits);
         var leader = world.Elect(1);

@@ -1,14 +1,14 @@
 namespace Quorate.Simulation.Disks;
 
 /// <summary>
-/// Injected damage to flushed data: bit rot, misdirected writes and flushes that do nothing. <see cref="FaultAtlas"/> decides which members
-/// may suffer it, so that each entry stays intact on a majority.
+/// Injected corruption of flushed data: bit rot, misdirected writes and flushes that do nothing. <see cref="FaultAtlas"/> decides which
+/// members may suffer it, so that each entry stays intact on a majority.
 /// </summary>
 /// <remarks>
 /// A server cannot detect a flush that lied, or a misdirected batch before any later flush mark covers it. A member that may have lost data
 /// in this way must not start again. <see cref="IsUndetectable"/> tells this when it crashes.
 /// </remarks>
-internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomStream chance)
+internal sealed class DiskCorruption(EventQueue events, FaultCounts counts, RandomStream chance)
 {
     private const int PreambleBlockBytes = 60;
 
@@ -32,7 +32,9 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     /// <summary>Whether any data was destroyed, or may have been.</summary>
     public bool HasHappened { get; private set; }
 
-    /// <summary>Whether no server has started since the damage. A running server has the entries after the damage in memory.</summary>
+    /// <summary>
+    /// Whether no server has started since the corruption. A running server has the entries after the corruption in memory.
+    /// </summary>
     public bool IsUndetected { get; private set; }
 
     /// <summary>Whether a crash now would leave a loss that no server could detect.</summary>
@@ -50,8 +52,8 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     /// <summary>Flips a random bit in the flushed sectors of a kind of file, if there are any.</summary>
     /// <param name="files">The files of the disk.</param>
     /// <param name="kind">The kind of file.</param>
-    /// <param name="may">Returns whether a sector of a file may be damaged. By default all may be.</param>
-    /// <param name="isAtEnd">Whether to damage the last sector.</param>
+    /// <param name="may">Returns whether a sector of a file may be corrupted. By default all may be.</param>
+    /// <param name="isAtEnd">Whether to corrupt the last sector.</param>
     public void Rot(IReadOnlyList<SimFile> files, DiskFileKind kind, Func<SimFile, int, bool>? may = null, bool isAtEnd = false)
     {
         var candidates = files.Where(file => file.Name.Kind == kind && file.Length >= SimFile.SectorBytes).ToList();
@@ -65,7 +67,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         Happened(FaultClass.BitRot, kind);
     }
 
-    /// <summary>Damages a whole file of a kind, as a broken file system or a careless operator does.</summary>
+    /// <summary>Corrupts a whole file of a kind, as a broken file system or a careless operator does.</summary>
     /// <param name="files">The files of the disk.</param>
     /// <param name="kind">The kind of file.</param>
     /// <param name="all">The files of all disks, of which one may take its place.</param>
@@ -76,11 +78,11 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         var file = Swarm.Pick(ref _chance, newest, Swarm.Pick(ref _chance, own));
         var (bytes, at) = (file.Flushed(), _chance.Below(Swarm.Pick(ref _chance, Math.Min(64, file.Length), file.Length)));
         var sector = at - at % SimFile.SectorBytes;
-        byte[] damaged = Swarm.Pick<byte[]>(
+        byte[] corrupt = Swarm.Pick<byte[]>(
             ref _chance, [], bytes[..at], [.. bytes[..at], (byte)(bytes[at] ^ 1), .. bytes[(at + 1)..]],
             [.. bytes[..sector], .. new byte[bytes.Length - sector]], Swarm.Pick(ref _chance, all.Where(IsCandidate).ToArray()).Flushed());
         file.Release();
-        file.Write(0, damaged);
+        file.Write(0, corrupt);
         file.Flush();
         Happened(FaultClass.BitRot, kind);
 
@@ -139,7 +141,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         file.ForgetFalseFlush();
     }
 
-    /// <summary>Resets the damage after the disk was emptied.</summary>
+    /// <summary>Resets the corruption after the disk was emptied.</summary>
     public void Wiped() => (_doubtfulUntil, _lostToFalseFlushes, _misdirected) = (default, false, null);
 
     private void Happened(FaultClass fault, DiskFileKind kind)

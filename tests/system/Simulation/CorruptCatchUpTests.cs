@@ -6,9 +6,9 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>A leader that cannot read the entries or the snapshot for a follower finds another way to bring it up to date.</summary>
-public class DamagedCatchUpTests
+public class CorruptCatchUpTests
 {
-    /// <summary>Damages all files of a kind on the leader's disk.</summary>
+    /// <summary>Corrupts all files of a kind on the leader's disk.</summary>
     private sealed class DiskRot(World world, DiskFileKind kind) : IEventTarget
     {
         public void HandleEvent(int what, ulong subject, PooledBytes bytes)
@@ -24,7 +24,7 @@ public class DamagedCatchUpTests
     [Theory]
     [InlineData(DiskFileKind.Journal, 100_000, "Sending a snapshot instead.")]
     [InlineData(DiskFileKind.Snapshot, 200, "Writing a new snapshot for the follower.")]
-    public void A_member_catches_up_although_the_leaders_files_are_damaged(DiskFileKind kind, int snapshotEntries, string note)
+    public void A_member_catches_up_although_the_leaders_files_are_corrupt(DiskFileKind kind, int snapshotEntries, string note)
     {
         // In some runs the leader happens to replace the corrupt files before it needs them.
         ulong[] seeds = [1, 2, 3, 4, 5];

@@ -2,9 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A member's files are damaged while it is down, or it cannot read them.</summary>
+/// <summary>A member's files are corrupted while it is down, or it cannot read them.</summary>
 [Slow]
-public sealed class DamagedFolderTests
+public sealed class CorruptFolderTests
 {
     [Fact(Timeout = 300_000)]
     public async Task The_files_are_set_aside_can_be_restored_and_are_deleted_after_the_repair()
@@ -13,20 +13,20 @@ public sealed class DamagedFolderTests
         using var folder = new TempFolder();
         await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         await trio.Start(cancel);
-        var damaged = trio.Others(await trio.Leader(cancel))[0];
-        using (var client = await RawClient.Connect(damaged.Port, 60_000, cancel))
+        var corrupt = trio.Others(await trio.Leader(cancel))[0];
+        using (var client = await RawClient.Connect(corrupt.Port, 60_000, cancel))
             foreach (var name in (string[])["/before", "/rotten", "/after", "/last"])
                 Assert.Equal(0, (await client.Create(name, new byte[5000], 0, cancel)).Error);
         foreach (var member in trio.Members)
             await member.Kill();
-        var journal = Directory.GetFiles(damaged.Data, "journal-*").Max()!;
+        var journal = Directory.GetFiles(corrupt.Data, "journal-*").Max()!;
         var bytes = await File.ReadAllBytesAsync(journal, cancel);
         bytes[bytes.AsSpan().IndexOf("/rotten"u8)] ^= 1;
         await File.WriteAllBytesAsync(journal, bytes, cancel);
 
-        damaged.Launch();
-        await trio.Logs("A copy of the corrupt files is in the set-aside directory", [damaged], cancel);
-        var copy = Path.Combine(damaged.Data, "set-aside");
+        corrupt.Launch();
+        await trio.Logs("A copy of the corrupt files is in the set-aside directory", [corrupt], cancel);
+        var copy = Path.Combine(corrupt.Data, "set-aside");
         var (code, report, _) = await QuorateProcess.Run(cancel, "inspect", copy);
         Assert.Equal(3, code);
         Assert.Contains("/after", report, StringComparison.Ordinal);
@@ -37,7 +37,7 @@ public sealed class DamagedFolderTests
         Assert.Equal(0, restore.Code);
         Assert.Contains("/before", (await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree")).Output, StringComparison.Ordinal);
 
-        foreach (var member in trio.Others(damaged))
+        foreach (var member in trio.Others(corrupt))
             member.Launch();
         await trio.Until(() => !Directory.Exists(copy), "the copy is deleted", cancel);
     }
@@ -135,22 +135,22 @@ public sealed class DamagedFolderTests
         using var folder = new TempFolder();
         await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         await trio.Start(cancel);
-        var damaged = trio.Others(await trio.Leader(cancel))[0];
-        using (var client = await RawClient.Connect(damaged.Port, 60_000, cancel))
+        var corrupt = trio.Others(await trio.Leader(cancel))[0];
+        using (var client = await RawClient.Connect(corrupt.Port, 60_000, cancel))
             Assert.Equal(0, (await client.Create("/rescued", new byte[5000], 0, cancel)).Error);
-        Assert.Equal(0, await damaged.Terminate(cancel));
-        foreach (var member in trio.Others(damaged))
+        Assert.Equal(0, await corrupt.Terminate(cancel));
+        foreach (var member in trio.Others(corrupt))
             await member.Kill();
-        var snapshot = Assert.Single(Directory.GetFiles(damaged.Data, "snapshot-*"));
+        var snapshot = Assert.Single(Directory.GetFiles(corrupt.Data, "snapshot-*"));
         var bytes = await File.ReadAllBytesAsync(snapshot, cancel);
         bytes[bytes.Length / 2] ^= 1;
         await File.WriteAllBytesAsync(snapshot, bytes, cancel);
 
-        damaged.Launch();
-        var copy = Path.Combine(damaged.Data, "set-aside");
+        corrupt.Launch();
+        var copy = Path.Combine(corrupt.Data, "set-aside");
         await trio.Until(
             async () => Regex.IsMatch(
-                (await QuorateProcess.Run(cancel, "status", "--dir", damaged.Data)).Output, $"files-set-aside: .*{Regex.Escape(copy)}"),
+                (await QuorateProcess.Run(cancel, "status", "--dir", corrupt.Data)).Output, $"files-set-aside: .*{Regex.Escape(copy)}"),
             "status names the copy", cancel);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
         var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");

@@ -10,11 +10,11 @@ internal enum MajoritySide : byte
 
 /// <summary>Counts the voters on each side when logs contradict each other. A member stops only if a majority contradicts it.</summary>
 /// <remarks>
-/// If index and term of two entries agree but their chain values differ, one of the two members is damaged, and they cannot tell which. The
+/// If index and term of two entries agree but their chain values differ, one of the two members is corrupt, and they cannot tell which. The
 /// follower therefore withholds its acknowledgement, the leader counts, and the side that a majority contradicts stops
-/// (docs/design/consensus.md#contradicting-members). Otherwise a leader with a damaged entry could stop its followers one by one.
+/// (docs/design/consensus.md#contradicting-members). Otherwise a leader with a corrupt entry could stop its followers one by one.
 /// <para>
-/// The report of one member never stops another: the reporting member may be the damaged one, or an intruder that knows the secret of the
+/// The report of one member never stops another: the reporting member may be the corrupt one, or an intruder that knows the secret of the
 /// ensemble. The report only makes this member query the others. Each voter counts with its latest response over its own link.
 /// </para>
 /// </remarks>
