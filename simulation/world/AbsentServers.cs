@@ -12,7 +12,7 @@ internal sealed class AbsentServers(World world)
 
     public bool Contains(MemberComputer server) => _absent.Contains(server);
 
-    /// <summary>Takes down the servers that the scenario names.</summary>
+    /// <summary>Takes down the servers that the scenario names. In half of the seeds, the operator then removes one of them.</summary>
     public void Leave()
     {
         foreach (var server in world.Members.Where(server => world.Scenario.Absent.Contains(server.Id)).Except(_absent))
@@ -21,6 +21,8 @@ internal sealed class AbsentServers(World world)
             world.Checkers.Write($"member {server.Id} stays down while it is not needed.");
             server.ForceDown(CrashMode.Tear);
         }
+        if (_absent is [var first, ..] && world.Scenario.Choice("absent server is removed").Below(2) == 0)
+            world.ReconfigQueue.Add(MemberChange.Remove, [first.Id]);
     }
 
     public void ReturnNeeded()
