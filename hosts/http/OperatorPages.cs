@@ -125,7 +125,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                 return null;
         }
 
-        Page IfServed(Server state, Func<Server, Page> read) => state.ServesReads ? read(state) : Readiness(state);
+        Page IfServed(Server state, Func<Server, Page> read) => state.ShowsTree ? read(state) : Readiness(state);
 
         Page Without(bool ended) => ended ? Ended() : Unavailable("The server is starting.");
 

@@ -121,7 +121,7 @@ internal static class EnsembleRules
             return null;
         var remedy = "If this persists, give all servers the same file, and start the servers it lists.";
         if (present.Members.All(member => inFile.Find(member.Id) is null))
-            remedy += " If each host has its own certificate, keep the members' lines in the file until the new servers have joined.";
+            remedy += " With sslQuorum, keep the members' lines in the file until the new servers have joined.";
         return ProblemKinds.MembersPending.With(
             $"The members are {RolesOf(present)}, but {status.MembersFile} lists {RolesOf(inFile)}.", remedy);
 

@@ -140,6 +140,7 @@ internal sealed class BatchRunner : IBatchRunner
             return;
         if (!ReferenceEquals(_contacts, _server.Contacts))
             _links.UpdateMembers(_contacts = _server.Contacts);
+        _links.IsMember = _server.MemberList is not null && _server.Raft.IsMember;
         if (!ReferenceEquals(_list, _server.MemberList))
             _listChanged((_list = _server.MemberList)!);
     }

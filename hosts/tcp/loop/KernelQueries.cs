@@ -41,7 +41,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
     /// <param name="scan">The scan.</param>
     /// <param name="afterPortion">Work that follows each portion, and need not hold up the kernel thread; or null.</param>
     /// <param name="cancel">Ends the scan.</param>
-    /// <returns>False if it was cancelled, if the server serves no reads, or if a snapshot has replaced the state meanwhile.</returns>
+    /// <returns>False if it was cancelled, if the server shows no tree, or if a snapshot has replaced the state meanwhile.</returns>
     /// <exception cref="ServerEndedException">The server has ended.</exception>
     public async Task<bool> TryScan(IScan scan, Action? afterPortion, CancellationToken cancel)
     {
@@ -57,7 +57,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
 
         bool TryAdvance(Server server)
         {
-            if (!server.ServesReads || server.HasReleasedState)
+            if (!server.ShowsTree || server.HasReleasedState)
                 return false;
             scanned ??= new(server.Machine.Tree);
             if (!scanned.TryGetTarget(out var tree) || tree != server.Machine.Tree)

@@ -69,6 +69,9 @@ internal sealed class PeerLinks : IDisposable
     public IEnumerable<IPAddress> ReachedAt =>
         _slots.Select(static slot => slot?.LinkedAddress is null ? null : slot.ProbedAt).OfType<IPAddress>();
 
+    /// <summary>Whether the member list has this server.</summary>
+    public bool IsMember { get; set; }
+
     /// <summary>Called when <see cref="Contacts"/> may have grown.</summary>
     public Action? OnReached { get; set; }
 
@@ -207,14 +210,15 @@ internal sealed class PeerLinks : IDisposable
 
     /// <summary>
     /// The autopilot's file may name only new servers, so the members that call them have no line. A certificate that matches another line
-    /// is enough for them, since its holder could call with that line's id. Any trusted certificate would let a stranger's cluster in.
+    /// is enough for them, since its holder could call with that line's id, or join in place of this server. Any trusted certificate would
+    /// let a stranger's cluster in.
     /// </summary>
     private PeerAddress[] AddressesForUnlisted()
     {
         if (!_hasMembersFile)
             return [];
-        var all = _members.Select(static member => PeerAddress.TryParse(member.PeerAddress, out var address) ? address : null);
-        return [.. all.OfType<PeerAddress>()];
+        var lines = _members.Where(line => line.Id != _services.Self.Id || !IsMember);
+        return [.. lines.Select(static line => PeerAddress.TryParse(line.PeerAddress, out var at) ? at : null).OfType<PeerAddress>()];
     }
 
     private void Dial(ServerId id)

@@ -13,7 +13,7 @@ internal sealed class Bootstrap(
     ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
 {
     private const string OnlyJoins = "Waiting for a cluster to accept this server. It will not bootstrap one. If this persists, run "
-        + "quorate status on a member. Only if no cluster exists yet, see hosts/docs/operating/members.md, Autopilot.";
+        + "quorate status on a member. Only if no cluster exists yet, set quorate.founders on all servers and restart them.";
 
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;

@@ -128,6 +128,12 @@ public sealed class AutopilotTests
         var joiner = StartUnlinkedJoiner();
         Want([1, 2], at: [2]);
         Assert.Contains(joiner.Contacts, static server => server.PeerAddress == "member-1:2888");
+
+        // The member list is foreign to the line with which the server has started.
+        _world.Link(2);
+        AssertMembers("1");
+        Assert.True(joiner.MemberList!.IsForeign);
+        Assert.Contains(joiner.Contacts, static server => server.PeerAddress == "member-1:2888");
     }
 
     [Fact]

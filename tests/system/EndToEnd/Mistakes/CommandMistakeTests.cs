@@ -48,6 +48,12 @@ public sealed class CommandMistakeTests : IAsyncLifetime
             using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/readyz"), cancel);
             return (await answer.Content.ReadAsStringAsync(cancel)).Contains("is not a member", StringComparison.Ordinal);
         });
+        await _operator.Until(() => _operator[4].ServesReads());
+        foreach (var page in (string[])["znode/kept", "subtrees?path=/"])
+        {
+            using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/api/{page}"), cancel);
+            Assert.Contains("is not a member", await answer.Content.ReadAsStringAsync(cancel), StringComparison.Ordinal);
+        }
         await _operator.Recovers(at: 4, "add");
     }
 

@@ -88,6 +88,8 @@ internal sealed class MemberMachine : IAsyncDisposable
 
     public Task<ServerStatus> Status() => Queries.Status();
 
+    public Task<bool> ServesReads() => _running!.Server.Queries!.Ask(static server => server.ServesReads);
+
     public void Reload() => _running!.Server.ReloadFiles();
 
     /// <summary>Starts or restarts the server.</summary>
