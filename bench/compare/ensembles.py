@@ -1,6 +1,7 @@
 """The rows on three members, in groups that share their ensembles. docs/zookeeper.md describes each of them."""
 import collections
 import copy
+import functools
 import math
 import subprocess
 import time
@@ -9,7 +10,7 @@ from statistics import median
 from typing import NamedTuple
 
 import report
-from rows import RATES, SMALL, create, measure_rate, seconds_to_restart
+from rows import RATES, RETAINED_SNAPSHOTS, SMALL, create, measure_rate, rewrite, seconds_to_restart
 from servers import KEYS, Floor, Quorate, ZooKeeper, compile_java, leader_last, load, make_certificates, say, started
 
 SET_THREE = RATES['set']._replace(connections=200, outstanding=16)
@@ -21,6 +22,15 @@ PLOT_STEP_SECONDS = 0.25
 FEW_SNAPSHOTS = ['snapCount=10000000']
 LARGE_VALUE, LARGE_RATE = {'first': 999 * KEYS, 'keys': 1, 'bytes': 1_000_000}, 10
 FIRST_PATH, APPLICATION_SESSIONS, SETTLE_SECONDS = '/000/0000000', 30, 2
+# For each row, its label, its scenario of load/recipes.c, and the options of that.
+RECIPES = {
+    'lock': ('handovers of a lock per second, 10 contenders', 'lock', {'connections': 10}),
+    'lock-one': ('acquisitions of an uncontended lock per second', 'lock', {'connections': 1}),
+    'registrations': ('registrations per second that come and go under 100 watches', 'register', {'connections': 100}),
+    'queue': ('tasks per second in a queue of 1,000 with 12 workers', 'queue', {'connections': 12, 'keys': 1000}),
+}
+# ZooKeeper gives up a silent leader after syncLimit ticks, and Quorate after 0.5 s. The other two lines keep their limits as they were.
+SHORT_TICKS = ['tickTime=200', 'syncLimit=3', 'initLimit=100', 'maxSessionTimeout=40000']
 
 
 class Sample(NamedTuple):
@@ -77,6 +87,19 @@ def throughput(comparison, ensembles):
         lambda product: measure_rate(ensembles[product], SET_THREE, options.seconds))
 
 
+def recipe(name, comparison, ensembles):
+    """The first session is at a follower, as two of three clients are."""
+    label, scenario, shape = RECIPES[name]
+    options = comparison.options
+
+    def measure(product, seconds=2 * options.seconds):
+        return load(scenario, leader_last(ensembles[product]), **shape, seconds=seconds)
+
+    for product in services_of(ensembles):
+        measure(product, options.seconds * product.warm_up_factor)
+    comparison.alternate([comparison.add(label)], services_of(ensembles), options.rounds, measure)
+
+
 def write_costs(comparison, ensembles):
     options = comparison.options
     for rate in WRITE_RATES:
@@ -89,7 +112,7 @@ def write_costs(comparison, ensembles):
         comparison.alternate(rows, list(ensembles), min(ROUNDS_MAX, options.rounds), measure)
 
 
-def without_sessions(comparison, ensembles):
+def without_sessions(comparison, ensembles, label='CPU time of three members without sessions'):
     """Measures all ensembles at once, since they hardly disturb each other."""
     def cpu_seconds():
         return {product: sum(member.cpu_seconds() for member in ensembles[product]) for product in services_of(ensembles)}
@@ -100,8 +123,20 @@ def without_sessions(comparison, ensembles):
     time.sleep(seconds)
     after = cpu_seconds()
     comparison.alternate(
-        [comparison.add('CPU time of three members without sessions', '% of a core')], list(after), 1,
+        [comparison.add(label, '% of a core')], list(after), 1,
         lambda product: [100 * (after[product] - before[product]) / seconds])
+
+
+def with_equal_timeouts(comparison):
+    def shorten_ticks(members):
+        for member in members:
+            if isinstance(member.product, ZooKeeper):
+                with (member.folder / 'zoo.cfg').open('a') as config:
+                    print(*SHORT_TICKS, sep='\n', file=config)
+
+    with started([product.tuned() for product in comparison.services], 3, comparison.options, shorten_ticks) as ensembles:
+        warm_up(ensembles, comparison.options.seconds / 5)
+        without_sessions(comparison, ensembles, 'CPU time of three members without sessions, with equal timeouts')
 
 
 def beside_large_writes(comparison, ensembles):
@@ -122,10 +157,14 @@ def beside_large_writes(comparison, ensembles):
 
 
 def fill(ensembles, znodes):
-    """Adds znodes to the keys that are there. Each member then writes a snapshot, so that a restart has little journal to apply."""
+    """Adds znodes to the keys that are there. Each member then writes a snapshot, so that none is due during a measurement."""
     say(f'Filling the trees with {znodes:,} znodes.')
     for members in ensembles.values():
         load('create', members, first=KEYS, keys=znodes - KEYS, batch=100, connections=4, outstanding=4)
+    write_snapshots(ensembles)
+
+
+def write_snapshots(ensembles):
     members = [member for members in ensembles.values() for member in members]
     with ThreadPoolExecutor(len(members)) as background:
         list(background.map(lambda member: member.product.write_snapshot(member), members))
@@ -197,12 +236,21 @@ def latency(comparison, ensembles, znodes):
 
 
 def follower_restart(comparison, ensembles, znodes):
+    """The data directories first get into their steady state: retained snapshots, and half an interval of journal after the last."""
+    for _ in range(RETAINED_SNAPSHOTS):
+        for members in ensembles.values():
+            rewrite(members, znodes, intervals=1)
+        write_snapshots(ensembles)
+    for members in ensembles.values():
+        rewrite(members, znodes, intervals=0.5)
     comparison.alternate(
         [comparison.add(f'restart of a follower with {znodes:,} znodes', 's')], list(ensembles), min(3, comparison.options.rounds),
         lambda product: [seconds_to_restart(leader_last(ensembles[product])[0], znodes)])
 
 
-SMALL_TREE_ROWS = {'set-three': throughput, 'write': write_costs, 'no-sessions': without_sessions, 'large-writes': beside_large_writes}
+SMALL_TREE_ROWS = {
+    **{name: functools.partial(recipe, name) for name in RECIPES},
+    'set-three': throughput, 'write': write_costs, 'no-sessions': without_sessions, 'large-writes': beside_large_writes}
 LARGE_TREE_ROWS = {'latency': latency, 'restart-three': follower_restart}
 STEADY_ROWS = [*SMALL_TREE_ROWS, *LARGE_TREE_ROWS]
 

@@ -1,7 +1,9 @@
 // The floor: what Linux charges for a request, whatever the server does. One thread polls, receives once and sends once.
-// It speaks just enough of ZooKeeper's protocol for load/. It stores nothing but the lengths that replies must have, and writes only
-// their headers: a body is whatever the buffer holds. With certificates it is the floor of mutual TLS, for reads and handshakes.
+// It speaks just enough of ZooKeeper's protocol for load/. It keeps nothing but the lengths that replies must have, and writes only
+// their headers: a body is whatever the buffer holds. All sets of one poll share a flush, and are answered after it.
+// With certificates it is the floor of mutual TLS, for reads and handshakes.
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <signal.h>
@@ -20,6 +22,11 @@ static struct { int value_bytes, list_bytes; } parents[PARENTS_MAX];
 static struct { bool has_session; char *rest; size_t rest_bytes; SSL *tls; } connections[SOCKETS_MAX];
 static int watchers[SOCKETS_MAX], watcher_count; // of any znode
 static char input[BUFFER_BYTES], output[BUFFER_BYTES];
+
+// The replies that wait for the flush. They fill the beginning of the output.
+static struct { int socket; size_t bytes; } held[EVENTS_MAX];
+static int held_count, journal;
+static size_t held_bytes, unflushed_bytes, journal_end;
 
 static int read_int(const char *bytes)
 {
@@ -64,6 +71,7 @@ static int answer(int socket, const char *request)
             watchers[watcher_count++] = socket;
         return 4 + parents[parent].value_bytes + STAT_BYTES;
     case OP_SET_DATA:
+        unflushed_bytes += (size_t)read_int(request);
         if (watcher_count > 0)
             notify_watchers(path_bytes);
         return STAT_BYTES;
@@ -76,7 +84,8 @@ static int answer(int socket, const char *request)
 
 static bool serve(int socket)
 {
-    size_t length = connections[socket].rest_bytes, at = 0, written = 0;
+    size_t length = connections[socket].rest_bytes, at = 0, written = 0, unflushed_before = unflushed_bytes;
+    char *replies = output + held_bytes;
     if (length > 0)
         memcpy(input, connections[socket].rest, length);
     SSL *tls = connections[socket].tls;
@@ -91,18 +100,48 @@ static bool serve(int socket)
     {
         if (connections[socket].has_session)
         {
-            written += write_header(output + written, read_int(input + at + REQUEST_XID), answer(socket, input + at));
+            written += write_header(replies + written, read_int(input + at + REQUEST_XID), answer(socket, input + at));
             continue;
         }
         connections[socket].has_session = true;
-        written = write_header(output, 0, CONNECT_REPLY_BYTES - REPLY_BODY);
-        output[11] = 1; // a timeout above 0 grants the session
+        written = write_header(replies, 0, CONNECT_REPLY_BYTES - REPLY_BODY);
+        replies[11] = 1; // a timeout above 0 grants the session
     }
     if ((connections[socket].rest_bytes = length - at) > 0)
         connections[socket].rest = memcpy(realloc(connections[socket].rest, length - at), input + at, length - at);
     if (tls && written > 0)
-        return SSL_write(tls, output, (int)written) > 0;
-    return written == 0 || send(socket, output, written, MSG_NOSIGNAL) == (ssize_t)written;
+        return SSL_write(tls, replies, (int)written) > 0;
+    if (unflushed_bytes == unflushed_before)
+        return written == 0 || send(socket, replies, written, MSG_NOSIGNAL) == (ssize_t)written;
+    held[held_count].socket = socket;
+    held[held_count++].bytes = written;
+    held_bytes += written;
+    return true;
+}
+
+// Overwrites blocks that the file has already, so that no metadata changes.
+static void write_journal(size_t bytes)
+{
+    if (journal_end + bytes > BUFFER_BYTES)
+        journal_end = 0;
+    if (pwrite(journal, input, bytes, (off_t)journal_end) != (ssize_t)bytes || fdatasync(journal) != 0)
+    {
+        perror("floor: cannot write the journal");
+        exit(1);
+    }
+    journal_end += bytes;
+}
+
+static void flush_and_reply(void)
+{
+    if (held_count == 0)
+        return;
+    write_journal(unflushed_bytes);
+    const char *replies = output;
+    for (int i = 0; i < held_count; replies += held[i++].bytes)
+        send(held[i].socket, replies, held[i].bytes, MSG_NOSIGNAL);
+    held_count = 0;
+    held_bytes = unflushed_bytes = 0;
 }
 
 static SSL_CTX *create_tls_context(const char *trust_store, const char *key_store)
@@ -121,19 +160,22 @@ static SSL_CTX *create_tls_context(const char *trust_store, const char *key_stor
 
 int main(int count, char **arguments)
 {
-    SSL_CTX *tls_context = count == 4 ? create_tls_context(arguments[2], arguments[3]) : NULL;
+    SSL_CTX *tls_context = count == 5 ? create_tls_context(arguments[3], arguments[4]) : NULL;
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    address.sin_port = htons(count == 2 || count == 4 ? (uint16_t)atoi(arguments[1]) : 0);
+    address.sin_port = htons(count == 3 || count == 5 ? (uint16_t)atoi(arguments[1]) : 0);
     int listener = socket(AF_INET, SOCK_STREAM, 0), epoll = epoll_create1(0);
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); // accepted sockets inherit it
     if (address.sin_port == 0 || bind(listener, (struct sockaddr *)&address, sizeof address) != 0 || listen(listener, SOMAXCONN) != 0)
     {
-        fputs("usage: floor FREE_PORT [TRUST_STORE KEY_STORE]\n", stderr);
+        fputs("usage: floor FREE_PORT JOURNAL [TRUST_STORE KEY_STORE]\n", stderr);
         return 1;
     }
+    journal = open(arguments[2], O_WRONLY | O_CREAT, 0600);
+    while (journal_end < BUFFER_BYTES)
+        write_journal(BUFFER_BYTES / 16);
     epoll_ctl(epoll, EPOLL_CTL_ADD, listener, &(struct epoll_event){.events = EPOLLIN, .data.fd = listener});
-    for (struct epoll_event events[EVENTS_MAX];;)
+    for (struct epoll_event events[EVENTS_MAX];; flush_and_reply())
         for (int i = 0, ready = epoll_wait(epoll, events, EVENTS_MAX, -1); i < ready; i++)
         {
             int socket = events[i].data.fd;

@@ -15,6 +15,7 @@ LIST_500 = {'first': KEYS, 'keys': 500}
 LIST_5000 = {'first': 2 * KEYS, 'keys': 5000}
 LARGE = {'first': 3 * KEYS, 'keys': 1, 'bytes': 100_000}
 PROVIDERS = 100
+RETAINED_SNAPSHOTS = 3
 # For each row, the first key of its providers, and the number of their consumers.
 STORMS = {'storm': (4 * KEYS, 20), 'herd': (5 * KEYS, 1000)}
 
@@ -122,6 +123,12 @@ class Comparison:
 
 def create(members, **keys):
     load('create', members, connections=4, outstanding=64, **keys)
+
+
+def rewrite(members, znodes, intervals):
+    """Sets random znodes, for a number of the product's default intervals between snapshots."""
+    requests = int(intervals * members[0].product.writes_between_snapshots(znodes))
+    load('rewrite', members, keys=znodes, requests=requests, connections=16, outstanding=64)
 
 
 def measure_rate(members, rate, seconds):
@@ -248,6 +255,7 @@ def large_tree(comparison):
             if writer.returncode != 0:
                 raise subprocess.CalledProcessError(writer.returncode, writer.args)
 
+            rewrite(members, znodes, intervals=RETAINED_SNAPSHOTS + 0.5)
             restart = seconds_to_restart(server, znodes)
             if product is comparison.products[0]:
                 server.kill()

@@ -224,7 +224,7 @@ class Floor(Product):
         for home in homes:
             home.mkdir(parents=True)
         if size == 1:
-            return [Member(self, homes[0], port, [OUT / 'floor', str(port)])]
+            return [Member(self, homes[0], port, [OUT / 'floor', str(port), homes[0] / 'journal'])]
         return [Member(self, home, port + i, [OUT / 'replicated-floor', str(i), str(port), home / 'journal'])
                 for i, home in enumerate(homes)]
 
@@ -293,6 +293,10 @@ class Quorate(ZooCfgProduct):
     def members(self, folder, port, size, lines=(), addresses=None):
         return super().members(folder, port, size, [*lines, *self.own_lines], addresses)
 
+    def writes_between_snapshots(self, znodes):
+        """By default, a snapshot is due when the journal has grown by the size of the tree."""
+        return int(0.8 * znodes)
+
     def write_snapshot(self, member):
         """Asks for the snapshot of a backup, as quorate snapshot does, and waits for its end. Nothing is copied."""
         with socket.socket(socket.AF_UNIX) as control:
@@ -317,6 +321,10 @@ class ZooKeeper(ZooCfgProduct):
         tuned = copy.copy(self)
         tuned.command = ['java', *TUNING, '-cp', compile_java(self.class_path, 'SnapshotOnRequest'), 'SnapshotOnRequest']
         return tuned
+
+    def writes_between_snapshots(self, znodes):
+        """By default, a snapshot is due after 50,000 to 100,000 writes."""
+        return 75_000
 
     def write_snapshot(self, member):
         """Asks SnapshotOnRequest.java for a snapshot, and waits for its end. Only a tuned ZooKeeper has that class."""

@@ -179,6 +179,12 @@ void send_request(Connection *connection, Request request)
     flush(connection);
 }
 
+void send_path_request(Connection *connection, Operation operation, const char *path)
+{
+    append_path_request(connection, operation, path);
+    flush(connection);
+}
+
 void call(Connection *connection, Request request)
 {
     append_request(connection, request);

@@ -11,9 +11,13 @@
 static const struct { const char *name; void (*run)(void); const char *description; } scenarios[] = {
     {"parents", create_parents, "creates each parent whose first key is among the keys"},
     {"create", create_keys, "creates these parents and the keys, a batch of them in each request"},
+    {"rewrite", rewrite_keys, "sends a number of requests that set random keys"},
     {"get", measure_gets, "prints replies per second, and the server's microseconds of CPU time for each"},
     {"set", measure_sets, "the same"},
     {"list", measure_lists, "the same, for the parent of the keys"},
+    {"lock", measure_lock, "the same, for acquisitions of a lock for which all connections contend"},
+    {"register", measure_registrations, "the same, for ephemerals that come and go while the connections watch"},
+    {"queue", measure_queue, "the same, for tasks that all connections do; the keys are earlier tasks"},
     {"pace", measure_open_loop, "reads and writes at a fixed rate; prints each latency: see pace.c"},
     {"read", read_once, "reads the first key"},
     {"write", write_once, "writes the first key"},
@@ -95,7 +99,7 @@ static _Noreturn void print_usage(void)
         fprintf(stderr, "  %-10s%s\n", scenarios[i].name, scenarios[i].description);
     fail("name one of these scenarios, and --port (once for each member). Further options: --pid SERVER (once for each member)\n"
          "  --connections N --outstanding 1..%d --seconds S --first KEY --keys N --batch N --bytes 0..%d --tls PEM\n"
-         "  --rate N --reads PERCENT",
+         "  --rate N --reads PERCENT --requests N",
          OUTSTANDING_MAX, VALUE_BYTES_MAX);
 }
 
@@ -104,11 +108,11 @@ static void parse_options(int count, char **arguments)
     enum { PID, PORT, SECONDS, TLS, NUMBERS };
     int *numbers[] = {
         &options.connections, &options.outstanding, &options.first, &options.keys, &options.batch, &options.value_bytes, &options.rate,
-        &options.read_percent};
+        &options.read_percent, &options.requests};
     static const struct option names[] = {
         {"pid", 1, NULL, 0}, {"port", 1, NULL, 0}, {"seconds", 1, NULL, 0}, {"tls", 1, NULL, 0},
         {"connections", 1, NULL, 0}, {"outstanding", 1, NULL, 0}, {"first", 1, NULL, 0}, {"keys", 1, NULL, 0}, {"batch", 1, NULL, 0},
-        {"bytes", 1, NULL, 0}, {"rate", 1, NULL, 0}, {"reads", 1, NULL, 0}, {0}};
+        {"bytes", 1, NULL, 0}, {"rate", 1, NULL, 0}, {"reads", 1, NULL, 0}, {"requests", 1, NULL, 0}, {0}};
     for (int index, result; (result = getopt_long(count, arguments, "", names, &index)) != -1;)
         if (result != 0 || options.port_count == PORTS_MAX || options.pid_count == PORTS_MAX)
             print_usage();

@@ -30,6 +30,11 @@ typedef enum
     CREATE_EPHEMERAL,
     RESTORE_WATCH,
     SYNC,
+    // The rest is for send_path_request.
+    CREATE_SEQUENTIAL,
+    CREATE_CONTENDER, // ephemeral and sequential
+    DELETE,
+    WATCH_RECURSIVE,
 } Operation;
 
 // A path is /ppp/kkkkkkk: the number of the parent and that of the key. The lists are those of the parent.
@@ -58,6 +63,8 @@ typedef struct
     uint32_t events;
     size_t received_bytes;
     size_t listed_bytes;     // how much the client knows of the list that it watches
+    Buffer reply;            // the body of the last reply to send_path_request
+    bool found_no_node;      // whether that was a WATCH, and its znode was gone
     bool has_expired;        // the server has refused to attach its session; the next open asks for a new session
     struct ssl_st *tls;      // null for a plain connection
     struct Session *session; // belongs to zookeeper.c
@@ -67,7 +74,7 @@ typedef struct
 {
     int ports[PORTS_MAX], port_count;
     int pids[PORTS_MAX], pid_count;
-    int connections, outstanding, first, keys, batch, value_bytes, rate, read_percent;
+    int connections, outstanding, first, keys, batch, value_bytes, rate, read_percent, requests;
     double seconds;
     bool replaces_sessions; // whether an expired session is replaced; otherwise it ends the program
     const char *tls;        // the PEM file with the certificate and the key of the clients; null without TLS
@@ -89,9 +96,10 @@ void append_int(Buffer *, int32_t);
 void write_int(uint8_t *bytes, int32_t);
 int32_t read_int(const uint8_t *bytes);
 
-// The first four append to the output. append_open opens a session, or attaches the session that the connection had before.
+// The first five append to the output. append_open opens a session, or attaches the session that the connection had before.
 void append_open(Connection *);
 void append_request(Connection *, Request);
+void append_path_request(Connection *, Operation, const char *path);
 void append_create_parent(Connection *, int key);
 // Ends the session, so that it does not expire during a later measurement.
 void append_close(Connection *);
@@ -126,6 +134,8 @@ void connect_to(Connection *, int port);
 Pool open_pool(int count);
 void close_pool(Pool *);
 void send_request(Connection *, Request);
+// Sends a request for any path. Its reply may have any length, and is kept in the connection.
+void send_path_request(Connection *, Operation, const char *path);
 void call(Connection *, Request);
 void call_on_each(Pool *, Request);
 void create_parent(Connection *, int key);
@@ -136,3 +146,4 @@ int receive_ready(Pool *, int timeout_ms, Connection *ready[EVENTS_MAX]);
 void create_parents(void), create_keys(void), measure_gets(void), measure_sets(void), measure_lists(void), measure_open_loop(void);
 void measure_waits(void), measure_failover(void), measure_syncs(void), read_once(void), write_once(void);
 void measure_notifications(void), measure_storm(void), measure_idling(void), measure_reconnects(void), run_fleet(void);
+void rewrite_keys(void), measure_lock(void), measure_registrations(void), measure_queue(void);

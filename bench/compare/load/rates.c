@@ -103,3 +103,10 @@ void create_keys(void)
     run(&loop, INFINITY, (options.keys + options.batch - 1) / options.batch);
     close_pool(&loop.pool);
 }
+
+void rewrite_keys(void)
+{
+    Loop loop = {.pool = open_pool(options.connections), .operation = SET};
+    run(&loop, INFINITY, options.requests);
+    close_pool(&loop.pool);
+}

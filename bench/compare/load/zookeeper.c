@@ -4,8 +4,10 @@
 #include <string.h>
 
 enum { OP_CREATE = 1, OP_GET_DATA = 4, OP_SET_DATA = 5, OP_SYNC = 9, OP_PING = 11, OP_GET_CHILDREN2 = 12, OP_SET_WATCHES = 101 };
-enum { OP_MULTI = 14, OP_CLOSE_SESSION = -11, END_OF_MULTI = -1, NOTIFICATION_XID = -1, PING_XID = -2, NODE_EXISTS = -110 };
-enum { PASSWORD_BYTES = 16, ALL_PERMISSIONS = 31, ANY_VERSION = -1, PERSISTENT = 0, EPHEMERAL = 1 };
+enum { OP_DELETE = 2, OP_MULTI = 14, OP_ADD_WATCH = 106, OP_CLOSE_SESSION = -11, END_OF_MULTI = -1 };
+enum { NOTIFICATION_XID = -1, PING_XID = -2, NO_NODE = -101, NODE_EXISTS = -110 };
+enum { PASSWORD_BYTES = 16, ALL_PERMISSIONS = 31, ANY_VERSION = -1, PERSISTENT_RECURSIVE = 1 };
+enum { EPHEMERAL = 1, SEQUENTIAL = 2 };
 
 // Offsets in frames, which begin with their length.
 enum { REPLY_XID = 4, REPLY_ZXID = 8, REPLY_ERROR = 16, REPLY_BODY = 20, CONNECT_TIMEOUT = 8, CONNECT_ID = 12, CONNECT_PASSWORD = 24 };
@@ -20,6 +22,7 @@ typedef struct Session
     // Outstanding requests are alike.
     Operation operation;
     size_t body_bytes;
+    bool keeps_replies;
     int version;
 } Session;
 
@@ -46,6 +49,8 @@ static void end_frame(Buffer *output, size_t start)
 // Returns the length that the body of the reply must have.
 static size_t append_body(Buffer *output, const Session *session, Request request, const char *path, size_t path_bytes)
 {
+    static const int create_flags[] = {
+        [CREATE_EPHEMERAL] = EPHEMERAL, [CREATE_SEQUENTIAL] = SEQUENTIAL, [CREATE_CONTENDER] = EPHEMERAL | SEQUENTIAL};
     size_t value_bytes = (size_t)options.value_bytes;
     if (request.operation == RESTORE_WATCH)
     {
@@ -57,12 +62,14 @@ static size_t append_body(Buffer *output, const Session *session, Request reques
     {
     case CREATE:
     case CREATE_EPHEMERAL:
+    case CREATE_SEQUENTIAL:
+    case CREATE_CONTENDER:
         append_buffer(output, value, value_bytes);
         append_int(output, 1); // entries of the ACL
         append_int(output, ALL_PERMISSIONS);
         append_buffer(output, "world", 5);
         append_buffer(output, "anyone", 6);
-        append_int(output, request.operation == CREATE ? PERSISTENT : EPHEMERAL);
+        append_int(output, create_flags[request.operation]);
         return 4 + path_bytes;
     case SET:
         append_buffer(output, value, value_bytes);
@@ -76,6 +83,12 @@ static size_t append_body(Buffer *output, const Session *session, Request reques
     case WATCH_LIST:
         append(output, &(bool){request.operation == WATCH_LIST}, 1);
         return request.operation == LIST ? 4 + (size_t)request.keys * (4 + NAME_BYTES) + STAT_BYTES : ANY_LENGTH;
+    case DELETE:
+        append_int(output, ANY_VERSION);
+        return 0;
+    case WATCH_RECURSIVE:
+        append_int(output, PERSISTENT_RECURSIVE);
+        return 4;
     case RESTORE_WATCH:
         append_int(output, 0); // watches of missing znodes
         append_int(output, 0); // child watches
@@ -89,7 +102,8 @@ static void request_path(Connection *connection, Request request, const char *pa
 {
     static const int opcodes[] = {
         [CREATE] = OP_CREATE, [CREATE_EPHEMERAL] = OP_CREATE, [GET] = OP_GET_DATA, [WATCH] = OP_GET_DATA, [SET] = OP_SET_DATA,
-        [LIST] = OP_GET_CHILDREN2, [WATCH_LIST] = OP_GET_CHILDREN2, [RESTORE_WATCH] = OP_SET_WATCHES, [SYNC] = OP_SYNC};
+        [LIST] = OP_GET_CHILDREN2, [WATCH_LIST] = OP_GET_CHILDREN2, [RESTORE_WATCH] = OP_SET_WATCHES, [SYNC] = OP_SYNC,
+        [CREATE_SEQUENTIAL] = OP_CREATE, [CREATE_CONTENDER] = OP_CREATE, [DELETE] = OP_DELETE, [WATCH_RECURSIVE] = OP_ADD_WATCH};
     Session *session = connection->session;
     size_t start = begin_request(connection, opcodes[request.operation]);
     session->operation = request.operation;
@@ -138,6 +152,12 @@ void append_request(Connection *connection, Request request)
         size_t path_bytes = format_path(path, request.key, request.name_bytes);
         request_path(connection, request, path, request.operation == LIST || request.operation == WATCH_LIST ? PARENT_BYTES : path_bytes);
     }
+}
+
+void append_path_request(Connection *connection, Operation operation, const char *path)
+{
+    request_path(connection, (Request){.operation = operation}, path, strlen(path));
+    connection->session->keeps_replies = true;
 }
 
 void append_create_parent(Connection *connection, int key)
@@ -193,9 +213,15 @@ static void read_reply(Connection *connection, const uint8_t *frame, size_t body
         fail("a frame with xid %d is not the next reply", read_int(frame + REPLY_XID));
     if (error == NODE_EXISTS && session->operation == CREATE_EPHEMERAL)
         return; // the first reply was lost with its connection
-    if (error != 0)
+    connection->found_no_node = error == NO_NODE && session->operation == WATCH && session->keeps_replies;
+    if (error != 0 && !connection->found_no_node)
         fail("the server answers with error %d", error);
-    if (session->body_bytes == ANY_LENGTH)
+    if (session->keeps_replies)
+    {
+        connection->reply.length = 0;
+        append(&connection->reply, frame + REPLY_BODY, body_bytes);
+    }
+    else if (session->body_bytes == ANY_LENGTH)
         connection->listed_bytes = body_bytes;
     else if (body_bytes != session->body_bytes)
         fail("a reply has %zu bytes instead of %zu", body_bytes, session->body_bytes);
