@@ -12,6 +12,9 @@ public sealed partial class QuorateSession : ICompletionOwner
 
     internal Callbacks Callbacks { get; }
 
+    /// <summary>The pending deletions of ephemeral znodes that recipes have abandoned, by path.</summary>
+    internal ConcurrentDictionary<string, Task> CleanUps => LazyInitializer.EnsureInitialized(ref field, static () => new());
+
     bool ICompletionOwner.HasCompletions => !_completions.IsEmpty || !_stateChanges.IsEmpty;
 
     void ICompletionOwner.Run(IThreadPoolWorkItem work) => _transport.Run(work);

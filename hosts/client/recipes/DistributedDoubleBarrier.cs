@@ -99,7 +99,8 @@ public sealed class DistributedDoubleBarrier
             var (ready, ended) = await Watch(session, Ready, watches, cancellationToken).ConfigureAwait(IsSimulated);
             if (ready is not { } on || (round is { } ours && on.Czxid != ours))
                 return;
-            var (inside, version) = await Parties(session, cancellationToken).ConfigureAwait(IsSimulated);
+            if (await PartiesIfAny(session, cancellationToken).ConfigureAwait(IsSimulated) is not var (inside, version))
+                return;
             if (inside.Count == 0)
                 await End(session, version, cancellationToken).ConfigureAwait(IsSimulated);
             else if (await Watch(session, inside[0], watches, cancellationToken).ConfigureAwait(IsSimulated) is { Value: not null } first)
@@ -162,6 +163,19 @@ public sealed class DistributedDoubleBarrier
         var (children, stat) = await RecipeRetries.Retry(() => session.GetChildrenAsync(_path, cancellationToken))
             .ConfigureAwait(IsSimulated);
         return ([.. children.Where(static name => name != Ready).Order(StringComparer.Ordinal)], stat.Version);
+    }
+
+    /// <summary>Returns null if the last round has ended, and the servers have deleted the empty container.</summary>
+    private async Task<(List<string> Names, int Version)?> PartiesIfAny(QuorateSession session, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Parties(session, cancellationToken).ConfigureAwait(IsSimulated);
+        }
+        catch (NoNodeException)
+        {
+            return null;
+        }
     }
 
     private static string? Checked(string? name)

@@ -22,6 +22,21 @@ internal static class RecipeRetries
             }
     }
 
+    /// <summary>Makes a read without a timeout, and repeats it while the client or its server has too many requests.</summary>
+    public static async Task<T> ReadWhenThereIsRoom<T>(
+        this QuorateSession session, Func<ValueTask<T>> read, CancellationToken cancellationToken)
+    {
+        while (true)
+            try
+            {
+                return await CallTime.WithoutTimeout(read).ConfigureAwait(IsSimulated);
+            }
+            catch (TooManyRequestsException)
+            {
+                await Task.Delay(OverloadPause, session.Time, cancellationToken).ConfigureAwait(IsSimulated);
+            }
+    }
+
     /// <summary>Returns the children of a znode that need not exist, and watches for their first change.</summary>
     public static async Task<Watched<IReadOnlyList<string>>> WatchChildrenOrCreation(
         this QuorateSession session, string path, WatchScope? scope, CancellationToken cancellationToken)
@@ -66,6 +81,16 @@ internal static class RecipeRetries
     /// </summary>
     public static async Task Abandon(this QuorateSession session, string path)
     {
+        var cleanUp = new TaskCompletionSource();
+        if (!session.CleanUps.TryAdd(path, cleanUp.Task))
+            return;   // nothing was created since the pending clean-up began
+        await RemoveIfOwn(session, path).ConfigureAwait(IsSimulated);
+        session.CleanUps.TryRemove(path, out _);
+        cleanUp.SetResult();
+    }
+
+    private static async Task RemoveIfOwn(QuorateSession session, string path)
+    {
         while (true)
             try
             {
@@ -88,6 +113,9 @@ internal static class RecipeRetries
     /// <exception cref="NodeExistsException">Another session owns a znode at the path.</exception>
     public static async Task<Stat> CreateOwn(this QuorateSession session, string path, CancellationToken cancellationToken)
     {
+        // A late clean-up would delete the new znode.
+        if (session.CleanUps.TryGetValue(path, out var cleanUp))
+            await cleanUp.WaitAsync(cancellationToken).ConfigureAwait(IsSimulated);
         while (true)
             try
             {
