@@ -48,12 +48,10 @@ internal static class DotnetWorld
             Tasks = tasks,
             RequestTimeout = TimeSpan.FromMilliseconds(Pick(ref chance, 100, 300, 1000, 30_000)),
         };
-        // A cache reads a whole level of its subtree at once, and starts over if one read is rejected.
-        var hasCache = tasks.Exists(static task => task is Cache or View or Group);
-        return !hasCache && chance.Below(4) == 0 ? plan with { MaxOutstandingRequests = FewRequests } : plan;
+        return chance.Below(4) == 0 ? plan with { MaxOutstandingRequests = FewRequests } : plan;
     }
 
-    /// <summary>Raises request timeouts that even a healthy cluster would miss. A cache would then read forever.</summary>
+    /// <summary>Raises request timeouts that even a healthy cluster would miss. No call could then succeed.</summary>
     private static Scenario WithTimeForRequests(Scenario scenario)
     {
         const int Hops = 12, Batches = 24;

@@ -15,13 +15,14 @@ internal sealed class AbsentServers(World world)
     /// <summary>Takes down the servers that the scenario names. In half of the seeds, the operator then removes one of them.</summary>
     public void Leave()
     {
+        var chance = world.Scenario.Choice("absent servers");
         foreach (var server in world.Members.Where(server => world.Scenario.Absent.Contains(server.Id)).Except(_absent))
         {
             _absent.Add(server);
             world.Checkers.Write($"member {server.Id} stays down while it is not needed.");
-            server.ForceDown(CrashMode.Tear);
+            server.ForceDown(chance.Below(2) == 0 ? CrashMode.Tear : null);
         }
-        if (_absent is [var first, ..] && world.Scenario.Choice("absent server is removed").Below(2) == 0)
+        if (_absent is [var first, ..] && chance.Below(2) == 0)
             world.ReconfigQueue.Add(MemberChange.Remove, [first.Id]);
     }
 

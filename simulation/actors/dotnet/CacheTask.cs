@@ -11,6 +11,8 @@ internal sealed class CacheTask(DotnetProgram program) : DotnetTask(program)
 
     public override void CheckIdle()
     {
+        if (_cache is { IsCurrent: true })
+            Checkers.Events.CheckCurrent(Client, Connection.Current!.State);
         if (_yielded is not null)
             Checkers.Events.CheckYielded(Client, $"the cache of {_root}", isLatest: _yielded == _cache!.Snapshot);
     }

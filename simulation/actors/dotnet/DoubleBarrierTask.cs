@@ -5,9 +5,14 @@ internal sealed class DoubleBarrierTask(DotnetProgram program) : DotnetTask(prog
 {
     private const int Participants = 2;
 
+    private string? _party;
+
     protected override async Task Round()
     {
-        var party = $"party-{Checkers.Results.NextNumber()}";
+        // The znode of an earlier round with this name may still be there.
+        if (_party is null || OneIn(4))
+            _party = $"party-{Checkers.Results.NextNumber()}";
+        var party = _party;
         var barrier = Connection.DoubleBarrier(Local(ApiPaths.DoubleBarrier), Participants, party);
         var entering = NewCall($"enter the double barrier as {party}");
         MayOwnEphemeral = true;
@@ -15,6 +20,8 @@ internal sealed class DoubleBarrierTask(DotnetProgram program) : DotnetTask(prog
         {
             Checkers.Results.Entered(entering, party, Participants);
             await Think();
+            if (!Program.HasLostSession && !Program.IsClosing)
+                Checkers.Results.IsInside(entering, party);
             var leaving = NewCall($"leave the double barrier as {party}");
             if (await Do(leaving, AWhile(), barrier.LeaveAsync) is null)
                 Checkers.Results.Left(leaving, party);

@@ -45,6 +45,9 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
         var call = NewCall($"acquire {queue}");
         var begun = Now;
         var result = await Call(call, Patience(), token => Acquire(options, sharing, timeout, token));
+        // A call may first wait for a session, and for the replies that decide its turn.
+        if (timeout is { } limit && !Program.IsClosing && Program.Computer.PausedUntil <= call.At)
+            Checkers.Results.CheckDuration(call, Now - begun, limit + Program.Plan.SessionTimeout);
         if (result.Value is { } lease)
         {
             var held = await Hold(lease, sharing);
@@ -90,6 +93,7 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
             try
             {
                 await election.RunAsync(Lead, token);
+                Checkers.Leases.StoppedRunning(Client, queue);
             }
             catch (TimeoutException reason) when (reason == resignation)
             {

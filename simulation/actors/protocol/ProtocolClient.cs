@@ -18,7 +18,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
 
     public virtual TimeSpan Pace => TimeSpan.Zero;
 
-    public virtual bool IsFinished => IsFinishing && IsUp && Unanswered == 0;
+    public virtual bool IsFinished => IsFinishing && IsUp && Unanswered == 0 && !HasRequiredWork;
 
     protected virtual bool AcceptsReadOnly => false;
 
@@ -33,6 +33,9 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
 
     /// <summary>Whether the storm has ended.</summary>
     protected bool IsFinishing { get; private set; }
+
+    /// <summary>Whether the client goes on after the storm, since faults have delayed work that it must complete.</summary>
+    protected virtual bool HasRequiredWork => false;
 
     /// <summary>The number of requests without a reply, not counting pings.</summary>
     protected int Unanswered { get; private set; }
@@ -78,7 +81,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
             return;
         if (!IsUp)
             Reconnect();
-        else if (IsFinishing)
+        else if (IsFinishing && !HasRequiredWork)
             Ping(Timeout / 3);
         else
             Act();

@@ -8,7 +8,7 @@ internal sealed class ScriptedClient(ClientPlan plan, IActorPorts ports, Workloa
 
     private ScriptedRequest? _awaited;
 
-    public override bool IsFinished => base.IsFinished && Next is null;
+    protected override bool HasRequiredWork => Next is not null;
 
     private ScriptedRequest? Next => Plan.Script.ElementAtOrDefault(progress.Step);
 

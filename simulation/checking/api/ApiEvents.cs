@@ -94,6 +94,13 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
             Report($"The cache of client {client} has stopped reading at zxid {seen}, but is not current or not consistent.");
     }
 
+    /// <summary>Checks a cache that claims to be current, when its program has nothing left to run.</summary>
+    public void CheckCurrent(int client, SessionState state)
+    {
+        if (state != SessionState.Connected)
+            Report($"The cache of client {client} claims to be current, although its session is {state}.");
+    }
+
     /// <summary>Checks that a waiting enumeration has yielded the latest value, when its program has nothing left to run.</summary>
     public void CheckYielded(int client, string what, bool isLatest)
     {

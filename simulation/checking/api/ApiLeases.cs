@@ -44,6 +44,9 @@ internal sealed class ApiLeases : ApiChecker
             Report($"{call} gave up after {ScenarioValueText.Span(duration)}, before its timeout.");
     }
 
+    /// <summary>Reports an election that has returned. It may only end with an exception.</summary>
+    public void StoppedRunning(int client, string queue) => Report($"Client {client} no longer runs for {queue}, and was not told why.");
+
     /// <summary>Checks a lease, when its program has nothing left to run.</summary>
     /// <param name="held">The lock.</param>
     /// <param name="lease">The lease.</param>

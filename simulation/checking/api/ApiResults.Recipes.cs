@@ -47,6 +47,13 @@ internal sealed partial class ApiResults
         Require(call, "its round had begun", at => Parties(at).Contains(party) && RoundAt(at) is not null);
     }
 
+    /// <summary>Checks a party that has entered a double barrier, and has neither left nor lost its session.</summary>
+    public void IsInside(ApiCall call, string party)
+    {
+        if (!Parties(Model.Zxid).Contains(party))
+            Report($"{call} has succeeded, but the znode of {party} is gone, so the others do not wait for it.");
+    }
+
     /// <summary>Checks a party that has left a double barrier.</summary>
     /// <param name="call">The call that left.</param>
     /// <param name="party">The name of the party.</param>

@@ -97,7 +97,7 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
             case UnknownOutcomeException when !call.MayBeUnknown:
                 Report($"{call} has an unknown outcome, although it changes nothing or must find out: {problem.Message}");
                 break;
-            case UnknownOutcomeException when call.Request is not null && !OperationsOf(call).Any():
+            case UnknownOutcomeException when call.Request is not null && !MayHaveBeenSent(call):
                 Report($"{call} has an unknown outcome, although it was never sent.");
                 break;
             case UnknownOutcomeException:
@@ -168,6 +168,11 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         Names = reply.Names?.Order(StringComparer.Ordinal).ToList(),
         Parts = reply.Parts?.Select(Sorted).ToList(),
     };
+
+    /// <summary>The wire shows no request that the client has given to a connection just as that was closed.</summary>
+    private bool MayHaveBeenSent(ApiCall call) =>
+        OperationsOf(call).Any() || World.HistoryCheckers.History.Sessions.Any(seen =>
+            seen.What == SessionChange.Disconnected && seen.At >= call.At && sessions.ClientOf(seen.Client) == call.Client);
 
     private IEnumerable<Operation> OperationsOf(ApiCall call) =>
         from operation in World.HistoryCheckers.History.Operations.Skip(call.FirstOperation)

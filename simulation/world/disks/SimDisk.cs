@@ -41,6 +41,9 @@ internal sealed class SimDisk(
     /// <summary>The factor by which all requests are slower.</summary>
     public int Slowness { get; set; } = 1;
 
+    /// <summary>Whether the stalls of its plan still happen. They last through the calm, and end with the other faults.</summary>
+    public bool HasRandomStalls { get; set; } = true;
+
     /// <summary>Whether the disk is full, so that files cannot grow.</summary>
     public bool IsFull { get; set; }
 
@@ -272,7 +275,7 @@ internal sealed class SimDisk(
         var span = (request.Kind == EffectKind.DiskFlush ? plan.Flush : plan.Access) + _timing.Exponential(plan.Tail)
             + new TimeSpan(request.Place.Length * TimeSpan.TicksPerSecond / plan.BytesPerSecond);
         span = new(span.Ticks * Slowness);
-        if (_timing.Happens(plan.Stalls))
+        if (HasRandomStalls && _timing.Happens(plan.Stalls))
         {
             // A stall affects the whole device and does not depend on its slowness. Otherwise a stall that begins in the storm could last
             // longer than the calm phase.
