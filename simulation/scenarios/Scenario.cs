@@ -207,7 +207,9 @@ internal sealed record Scenario
         if (Core.Any(id => id.Value > Servers || id.Value == 0) || Core.Count(id => id.Value <= Members) <= Members / 2
             || core != Core.Count)
             return $"the core {string.Join(',', Core)} is not a majority of {Members} members";
-        if (Absent.Count > 0 && (Absent.Except(Ids).Any() || Others != OthersState.Well || !ChangesMembers || Settings.Autopilot))
+        var hasOperator = ChangesMembers && !Settings.Autopilot;
+        var mayBeAbsent = hasOperator && Others == OthersState.Well && Absent.All(Ids.Contains);
+        if (Absent.Count > 0 && !mayBeAbsent)
             return "absent= needs servers that exist, others=well, and a client with workload=operator";
         foreach (var fault in Faults)
         {
