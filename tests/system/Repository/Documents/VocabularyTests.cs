@@ -34,6 +34,6 @@ public sealed partial class VocabularyTests
             .SelectMany(property => FieldsOf(type.Options.GetTypeInfo(property.PropertyType)).Prepend(property.Name));
     }
 
-    [GeneratedRegex("(?i)birth|computer|corruption|folder|probation|refus|stranger|wanted|(?<!stand)alone")]
+    [GeneratedRegex("(?i)birth|computer|damage|folder|probation|refus|stranger|wanted|(?<!stand)alone")]
     private static partial Regex WordOfTheCode();
 }

@@ -73,7 +73,7 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
         if (now.DiskId != before.DiskId)
             Do($"Wipe({id})");
         else if (now.IsCorrupt)
-            Do($"{(now.HasLostTarget ? "LoseTarget" : "Corruption")}({id}, {now.Last.Index})");
+            Do($"{(now.HasLostTarget ? "LoseTarget" : "Corrupt")}({id}, {now.Last.Index})");
         else
             Do($"StepDown({id})");
         Expect($"last[{id}].index = {now.Last.Index}");
