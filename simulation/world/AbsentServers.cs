@@ -50,10 +50,13 @@ internal sealed class AbsentServers(World world)
         // It takes all founders to found a cluster, also after a cutover, and the operator may have to add any server again.
         if (world.Scenario.HasCutovers || world.ReconfigQueue.IsRequired)
             return true;
-        var known = world.Members.Where(static server => server is { IsUp: true, IsReading: false } && server.AppliedIndex > LogIndex.Zero)
+        var known = world.Members.Where(HasData)
             .SelectMany(static server => new[] { server.Server!.Membership, server.Server.Raft.AppliedMembership }).ToList();
         return known.Count == 0 || known.Exists(membership => membership.IsVoter(absent.Id) && membership.SpareVoters(IsPresent) < 0);
     }
+
+    private static bool HasData(MemberComputer server) =>
+        server is { IsUp: true, IsReading: false, Server.Membership.Members.Count: > 0 } && server.AppliedIndex > LogIndex.Zero;
 
     private bool IsPresent(Member voter)
     {
