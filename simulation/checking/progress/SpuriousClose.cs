@@ -65,10 +65,10 @@ internal sealed class SpuriousClose(World world) : MemberChecker
     private bool IsCatchingUp(MemberComputer member) =>
         _firstAppliedAt.GetValueOrDefault(member.AppliedIndex.Next, TrueTime.Never) < world.Liveness.SettledSince(member);
 
-    /// <summary>Returns whether a member closes all its connections. Other checkers judge whether it may fail.</summary>
+    /// <summary>Returns whether a member closes all its connections. Other checkers judge whether it may fail or wait.</summary>
     private bool HasReason(MemberComputer member) =>
         _mustStop[member.Node] || _installedAt[member.Node] == world.Now || world.StoppedWrites.HaveStopped
-        || member.Server!.State == ServerState.Failed;
+        || member.Server!.State == ServerState.Failed || member.IsTakingOver;
 
     private bool HasGivenReason(ClientLink link)
     {
