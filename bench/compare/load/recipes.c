@@ -15,6 +15,8 @@ typedef struct
     char own[OWN_BYTES_MAX]; // the path of its znode
 } Client;
 
+static const char CONTENDER_NAME[] = "_c_00000000-0000-0000-0000-000000000000-lock-", INSTANCE_NAME[] = "instance-";
+
 static Pool pool;
 static Client *clients;
 static char root[ROOT_BYTES_MAX], task[ROOT_BYTES_MAX + ROOT_BYTES_MAX];
@@ -57,7 +59,7 @@ static void open_clients(int count)
     read_created_path(pool.connections, root, sizeof root);
 }
 
-// Calls a function for each client that has received something, and waits for no reply.
+// Waits for input. Calls a function for each client that has received some, unless its request is still unanswered.
 static void step_ready(void (*step)(Client *))
 {
     Connection *ready[EVENTS_MAX];
@@ -108,10 +110,11 @@ static bool find_predecessor(const Client *client, char path[PATH_BYTES_MAX])
     return best_number != NULL;
 }
 
-static void join_queue(Client *client)
+// Creates the client's next ephemeral znode, unless the time is up.
+static void begin_round(Client *client, const char *name)
 {
     if (seconds_now() < ends_at)
-        create_child(client, CREATE_CONTENDER, root, "_c_00000000-0000-0000-0000-000000000000-lock-");
+        create_child(client, CREATE_CONTENDER, root, name);
     else
         client->phase = IDLE;
 }
@@ -140,14 +143,14 @@ static void step_contender(Client *client)
         break;
     default:
         completed++;
-        join_queue(client);
+        begin_round(client, CONTENDER_NAME);
     }
 }
 
 static void run_lock(void)
 {
     for (int i = 0; i < pool.count; i++)
-        join_queue(&clients[i]);
+        begin_round(&clients[i], CONTENDER_NAME);
     while (!are_idle())
         step_ready(step_contender);
 }
@@ -156,14 +159,6 @@ void measure_lock(void)
 {
     open_clients(options.connections);
     measure(run_lock);
-}
-
-static void register_again(Client *client)
-{
-    if (seconds_now() < ends_at)
-        create_child(client, CREATE_CONTENDER, root, "instance-");
-    else
-        client->phase = IDLE;
 }
 
 static void step_provider(Client *client)
@@ -176,7 +171,7 @@ static void step_provider(Client *client)
     else if (client->phase == DELETING)
     {
         completed++;
-        register_again(client);
+        begin_round(client, INSTANCE_NAME);
     }
 }
 
@@ -184,7 +179,7 @@ static void step_provider(Client *client)
 static void run_registrations(void)
 {
     for (int i = 0; i < PROVIDERS; i++)
-        register_again(&clients[i]);
+        begin_round(&clients[i], INSTANCE_NAME);
     while (!are_idle())
         step_ready(step_provider);
     for (int i = PROVIDERS; i < pool.count; i++)
