@@ -91,9 +91,13 @@ internal sealed class FaultAtlas(World world) : Checker
     /// </summary>
     public void Starting(MemberComputer member)
     {
-        if (!IsCoreIntact && member.Disk.Corruption.HasHappened && DurableLog.Of(member.Disk).Last is var last
-            && last.Index > _committed.Index && IsMajority(Voters.Count(voter => DurableLog.Of(voter.Disk).Has(last))))
-            _committed = last;
+        if (!IsCoreIntact && member.Disk.Corruption.HasHappened)
+        {
+            var last = DurableLog.Of(member.Disk).Last;
+            var copies = Voters.Count(voter => DurableLog.Of(voter.Disk).Has(last));
+            if (last.Index > _committed.Index && IsMajority(copies))
+                _committed = last;
+        }
         member.Disk.Corruption.Detected();
     }
 
