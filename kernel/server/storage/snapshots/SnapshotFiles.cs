@@ -32,7 +32,14 @@ internal sealed class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpa
 
     public void Add(ulong number, long bytes) => _present.Add(new(number, bytes));
 
-    public long BytesOf(ulong number) => _present.Find(snapshot => snapshot.Number == number).Bytes;
+    /// <summary>Returns the size of a snapshot in bytes; 0 if it does not exist.</summary>
+    public long BytesOf(ulong number)
+    {
+        foreach (var snapshot in _present)
+            if (snapshot.Number == number)
+                return snapshot.Bytes;
+        return 0;
+    }
 
     /// <summary>Keeps a snapshot for a reader until <see cref="Unpin"/>.</summary>
     public void Pin(ulong number)

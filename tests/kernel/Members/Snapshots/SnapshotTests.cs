@@ -136,6 +136,32 @@ public class SnapshotTests
         Assert.Equal(digest, world.Server.Machine.Digest);
     }
 
+    [Fact]
+    public void A_start_does_not_write_the_snapshot_that_the_stop_has_skipped()
+    {
+        var world = SoloWorld.Serving(new() { SnapshotEveryEntries = 50 });
+        var client = world.Client(timeout: 40_000);
+        for (var i = 0; i < 24; i++)
+            client.Create($"/{i}", new string('d', 1_000_000)).SendAll().Take();
+        world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        world.Log.Clear();
+        for (var i = 0; i < 60; i++)
+            client.Set("/", $"{i}").SendAll().Take();
+        world.Execute(OperatorRequest.Stop);
+        world.Wait(1);
+
+        world.SlowDisk = true;
+        world.CrashAndRestart(keeps: static () => false);
+        while (world.Disk.Waiting > 0)
+            world.Finish(1);
+        world.SlowDisk = false;
+        world.Wait(1);
+
+        Assert.Equal(ServerState.Serving, world.Server.State);
+        Assert.DoesNotContain(world.Log, static note => note.Contains("Wrote snapshot", StringComparison.Ordinal));
+    }
+
     /// <summary>The host reads the state after the batch, so a later input of the same batch must not start the server again.</summary>
     [Fact]
     public void A_stop_during_the_start_is_final()
