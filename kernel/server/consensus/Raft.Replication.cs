@@ -23,6 +23,9 @@ internal sealed partial class Raft
 
     private LogIndex _flushed;
 
+    /// <summary>The last entry that <see cref="Flushed"/> has reported, and that this member may therefore acknowledge.</summary>
+    public LogIndex FlushedIndex => _flushed;
+
     private int ReservedBytes => NoOpEntries * EntryLog.SmallBytes + (_peers.IsAlone ? 0 : _limits.FrameBytes + _limits.IdentityBytes);
 
     private bool AcceptsEntries => Role == Role.Leader && !IsTransferring;

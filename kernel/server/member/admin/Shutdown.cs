@@ -17,22 +17,25 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
 
     /// <summary>
     /// Whether the journal is complete enough to stop. A standalone server flushes everything. The journal of a member of an ensemble may
-    /// never be idle, because the others keep writing. It has not acknowledged what it has not flushed.
+    /// never be idle, because the others keep writing, so it flushes what it has acknowledged.
     /// </summary>
-    private bool IsJournalDone => !_raft.IsAlone || context.Journal.Idle;
+    private bool IsJournalDone => _raft.IsAlone ? context.Journal.Idle : !HasAcknowledgedUnflushed;
 
-    /// <summary>Begins to stop. A member that serves no clients stops at once.</summary>
+    /// <summary>Whether the journal lags behind the acknowledgements. Only forceSync=no allows that.</summary>
+    private bool HasAcknowledgedUnflushed => lifecycle.IsActive && context.Journal.FlushedIndex < _raft.FlushedIndex;
+
+    /// <summary>Begins to stop. A member that serves no clients only flushes what it has acknowledged.</summary>
     public void Begin()
     {
         if (lifecycle.State is ServerState.Stopping)
             return;
+        _raft.IsStopping = true;
         if (!lifecycle.IsServing)
         {
-            lifecycle.Stop();
+            StopIfFlushed();
             return;
         }
         lifecycle.BeginStopping();
-        _raft.IsStopping = true;
         if (_raft.IsEstablishedLeader && !_raft.IsAlone)
             _raft.Transfer(context.Now);   // elects a successor before the other members miss this leader
         context.Trace.Log(LogSeverity.Detail, 0, "Stopping: finishing in-flight requests.");
@@ -41,6 +44,8 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
     /// <summary>Stops when everything outstanding is complete.</summary>
     public void Advance(Effects effects)
     {
+        if (_raft.IsStopping && lifecycle.ProcessesRequests)
+            StopIfFlushed();
         if (lifecycle.State is not ServerState.Stopping || _raft.IsTransferring)
             return;
         if (!_hasLastSnapshot)
@@ -54,6 +59,12 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
             context.Front.CloseAll(effects);
         }
         if (checkpointer.IsIdle && context.HardState.IsIdle && IsJournalDone)
+            lifecycle.Stop();
+    }
+
+    private void StopIfFlushed()
+    {
+        if (!HasAcknowledgedUnflushed)
             lifecycle.Stop();
     }
 }

@@ -53,14 +53,14 @@ internal sealed class LogWriter(ServerContext context, ProposalForwarder forward
 
     /// <summary>
     /// Treats appended entries as flushed while few bytes are unflushed (forceSync=no). The journal is updated first, because a counted
-    /// entry is applied and may then be dropped from memory. Beyond the limit, entries wait for the completions of the disk.
+    /// entry is applied and may then be dropped from memory. Beyond the limit and during a stop, entries wait for the disk.
     /// </summary>
     public void CountUnflushed()
     {
         if (context.Settings.FlushBeforeReply)
             return;
         Append();
-        if (context.Journal.PendingBytes <= context.Limits.UnflushedBytes)
+        if (context.Journal.PendingBytes <= context.Limits.UnflushedBytes && !_raft.IsStopping)
             _raft.Flushed(_raft.Log.Last, _raft.Log.LastTerm);
     }
 

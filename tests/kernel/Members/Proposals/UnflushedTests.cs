@@ -65,6 +65,64 @@ public class UnflushedTests
         client.ExpectClose();
     }
 
+    [Theory]
+    [InlineData(ServerState.Serving), InlineData(ServerState.Looking)]
+    public void A_member_flushes_what_it_has_acknowledged_before_it_stops(ServerState state)
+    {
+        var replies = new List<string>();
+        var world = new ServerWorld(3, 0, Hasty, new(), static (_, _) => { }, replies.Add);
+        var follower = world[2];
+        world.Elect(1);
+        world.Connect("writer", 1);
+        world.Run(TimeSpan.FromSeconds(1));
+        world.Isolate(3);
+        follower.HungFiles = [DiskFileKind.Journal];
+        replies.Clear();
+        world.Client("writer").Create("/a", "first");
+        world.Client("writer").Create("/b", "second");
+        world.Settle(until: () => replies.Count == 2);
+        Assert.Equal(2, replies.Count);
+        // The follower does not learn of the commit. So, as with a large tree, no last snapshot waits for the journal.
+        world.Isolate(2);
+        while (follower.Server.State != state)
+            world.Run(world.Settings.HeartbeatInterval);
+
+        follower.Step(InputKind.Operator, (ulong)OperatorRequest.Stop, default);
+        world.Settle();
+        Assert.NotEqual(ServerState.Stopped, follower.Server.State);
+        follower.HungFiles = [];
+        follower.ResumeHung();
+        world.Settle(until: () => follower.Server.State == ServerState.Stopped);
+
+        Assert.Equal(ServerState.Stopped, follower.Server.State);
+        world.End(1, keeps: null);
+        world.End(2, keeps: static () => false);
+        world.Heal();
+        world.Restart(2);
+        world.Run(TimeSpan.FromSeconds(5));
+        Assert.True(follower.Server.Machine.Tree.Find("/b"u8) >= 0, "an acknowledged write is lost");
+    }
+
+    [Fact]
+    public void A_member_stops_although_the_others_keep_writing()
+    {
+        var world = new ServerWorld(3, 0, Hasty, new(), static (_, _) => { }, static _ => { });
+        var follower = world[2];
+        world.Elect(1);
+        world.Connect("writer", 1);
+        follower.IsDiskSlow = true;
+
+        follower.Step(InputKind.Operator, (ulong)OperatorRequest.Stop, default);
+        for (var writes = 0; follower.Server.State != ServerState.Stopped; writes++)
+        {
+            Assert.True(writes < 200, "the member does not stop");
+            world.Client("writer").Set("/", $"{writes}");
+            world.Settle();
+            if (follower.Disk.Waiting > 0)
+                follower.FinishDisk();
+        }
+    }
+
     /// <summary>
     /// After a crash, acknowledged writes that were not flushed may be lost. The recovered state is an earlier one, and the server
     /// continues from there.
