@@ -96,7 +96,7 @@ def recipe(name, comparison, ensembles):
         return load(scenario, leader_last(ensembles[product]), **shape, seconds=seconds)
 
     for product in services_of(ensembles):
-        measure(product, options.seconds * product.warm_up_factor)
+        measure(product, options.seconds * product.ensemble_warm_up_factor / 2)
     comparison.alternate([comparison.add(label)], services_of(ensembles), options.rounds, measure)
 
 
@@ -135,7 +135,7 @@ def with_equal_timeouts(comparison):
                     print(*SHORT_TICKS, sep='\n', file=config)
 
     with started([product.tuned() for product in comparison.services], 3, comparison.options, shorten_ticks) as ensembles:
-        warm_up(ensembles, comparison.options.seconds / 5)
+        warm_up(ensembles, comparison.options.seconds)
         without_sessions(comparison, ensembles, 'CPU time of three members without sessions, with equal timeouts')
 
 
@@ -235,6 +235,20 @@ def latency(comparison, ensembles, znodes):
             (comparison.options.out / 'latency.svg').write_text(report.latency_plot(panels, seconds), encoding='utf-8')
 
 
+def snapshot_files(member):
+    return set(member.folder.glob('data/**/snapshot[-.]*'))
+
+
+def rewrite_half_an_interval(members, znodes):
+    """Starts over if a periodic snapshot of the follower has shortened the journal that its restart replays."""
+    follower = leader_last(members)[0]
+    before = snapshot_files(follower)
+    rewrite(members, znodes, intervals=0.5)
+    if snapshot_files(follower) - before:
+        follower.product.write_snapshot(follower)
+        rewrite(members, znodes, intervals=0.5)
+
+
 def follower_restart(comparison, ensembles, znodes):
     """The data directories first get into their steady state: retained snapshots, and half an interval of journal after the last."""
     for _ in range(RETAINED_SNAPSHOTS):
@@ -242,7 +256,7 @@ def follower_restart(comparison, ensembles, znodes):
             rewrite(members, znodes, intervals=1)
         write_snapshots(ensembles)
     for members in ensembles.values():
-        rewrite(members, znodes, intervals=0.5)
+        rewrite_half_an_interval(members, znodes)
     comparison.alternate(
         [comparison.add(f'restart of a follower with {znodes:,} znodes', 's')], list(ensembles), min(3, comparison.options.rounds),
         lambda product: [seconds_to_restart(leader_last(ensembles[product])[0], znodes)])
