@@ -92,11 +92,13 @@ def recipe(name, comparison, ensembles):
     label, scenario, shape = RECIPES[name]
     options = comparison.options
 
-    def measure(product, seconds=2 * options.seconds):
-        return load(scenario, leader_last(ensembles[product]), **shape, seconds=seconds)
+    def measure(product):
+        return load(scenario, leader_last(ensembles[product]), **shape, seconds=2 * options.seconds)
 
+    # The warm-up has many short runs, because sessions that only watch send no pings.
     for product in services_of(ensembles):
-        measure(product, options.seconds * product.ensemble_warm_up_factor / 2)
+        for _ in range(product.ensemble_warm_up_factor // 4):
+            measure(product)
     comparison.alternate([comparison.add(label)], services_of(ensembles), options.rounds, measure)
 
 
