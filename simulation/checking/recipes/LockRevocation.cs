@@ -16,13 +16,17 @@ internal sealed class LockRevocation : Checker
         public TrueTime SeenAt { get; set; } = TrueTime.Never;
     }
 
-    private readonly SortedDictionary<string, Eviction> _evictions = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, List<Eviction>> _evictions = new(StringComparer.Ordinal);
 
     /// <summary>The number of znodes deleted by other clients.</summary>
     public int Evictions => _evictions.Count;
 
     /// <summary>Records that a znode in a queue was deleted by another client.</summary>
-    public void Evicted(string znode, Zxid zxid) => _evictions.TryAdd(znode, new(zxid));
+    public void Evicted(string znode, Zxid zxid)
+    {
+        _evictions.TryAdd(znode, []);
+        _evictions[znode].Add(new(zxid));
+    }
 
     /// <summary>Checks a holder that still acts.</summary>
     /// <param name="held">The lock.</param>
@@ -31,7 +35,9 @@ internal sealed class LockRevocation : Checker
     /// <param name="now">The true time.</param>
     public void Acts(HeldLock held, Zxid seen, TimeSpan timeout, TrueTime now)
     {
-        if (!_evictions.TryGetValue(held.Znode, out var eviction) || seen < eviction.Zxid)
+        // A contender can get the same path again, because the sequence starts over in a queue that was deleted and created.
+        var eviction = _evictions.GetValueOrDefault(held.Znode)?.Find(eviction => eviction.Zxid > held.Token);
+        if (eviction is null || seen < eviction.Zxid)
             return;
         if (eviction.SeenAt == TrueTime.Never)
             eviction.SeenAt = now;

@@ -146,6 +146,21 @@ public class LockCheckerTests
     }
 
     [Fact]
+    public void Only_a_deletion_after_its_creation_revokes_a_znode_whose_path_is_used_again()
+    {
+        var checker = new LockRevocation();
+        var held = Leader("a", 20, until: 100);
+        checker.Evicted(held.Znode, new(10));
+        checker.Acts(held, seen: new(25), TimeSpan.FromSeconds(2), At(1));
+        checker.Acts(held, seen: new(25), TimeSpan.FromSeconds(2), At(8));
+        Assert.Null(checker.Finding);
+        checker.Evicted(held.Znode, new(30));
+        checker.Acts(held, seen: new(30), TimeSpan.FromSeconds(2), At(9));
+        checker.Acts(held, seen: new(30), TimeSpan.FromSeconds(2), At(12));
+        Assert.Contains("still holds the lock", checker.Finding, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void After_its_fence_a_holder_does_not_hold_a_revoked_lock()
     {
         var checker = new LockRevocation();
