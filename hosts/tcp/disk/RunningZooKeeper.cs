@@ -2,7 +2,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Finds a running ZooKeeper process that uses a data folder. ZooKeeper itself does not lock its folders.</summary>
 /// <remarks>
-/// Reads <c>/proc</c>; finds nothing on systems without it. A server is identified by an open file in the folder, or by the configuration
+/// Reads Linux's <c>/proc</c>, and finds nothing elsewhere. A server is identified by an open file in the folder, or by the configuration
 /// file in its command line, since a server that has written nothing since its start has no open file.
 /// </remarks>
 internal static class RunningZooKeeper
@@ -15,7 +15,7 @@ internal static class RunningZooKeeper
 
     /// <summary>Returns the ids of the processes that use one of the folders.</summary>
     /// <param name="folders">The full paths of <c>version-2</c> folders.</param>
-    public static List<string> On(params string[] folders) => !Directory.Exists(Processes) ? [] :
+    public static List<string> On(params string[] folders) => !OperatingSystem.IsLinux() || !Directory.Exists(Processes) ? [] :
         [.. Directory.EnumerateDirectories(Processes).Select(static process => Path.GetFileName(process))
             .Where(id => id.All(char.IsAsciiDigit) && Uses(Path.Combine(Processes, id), folders))];
 
