@@ -181,10 +181,10 @@ internal sealed partial class Raft
     {
         switch (Outcome(_preVote))
         {
-            case VoteOutcome.Won:
+            case VoteOutcome.Won when !CannotApply:   // which may have begun after the pre-vote
                 Campaign(now, forced: false);
                 break;
-            case VoteOutcome.Lost:
+            case VoteOutcome.Won or VoteOutcome.Lost:
                 _isPreVoting = false;
                 break;
         }

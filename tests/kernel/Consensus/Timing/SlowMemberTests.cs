@@ -18,6 +18,26 @@ public class SlowMemberTests
         Assert.Contains(world[1].LogLines, static note => note.StartsWith("This member keeps stalling", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_pre_vote_leads_to_an_election_only_if_the_member_can_still_apply(bool cannotApply)
+    {
+        var world = new RaftWorld(3);
+        world.Settle();
+        var term = world[1].Raft.Term;
+        while (world.Frames.Count == 0)
+        {
+            world.Pass(Settings.HeartbeatInterval);
+            world.Tick();
+        }
+
+        foreach (var member in world.All)
+            member.Raft.CannotApply = cannotApply;
+        world.Settle();
+
+        Assert.Equal(cannotApply, world.All.All(member => member.Raft.Term == term));
+    }
+
     [Fact]
     public void A_leader_that_is_late_because_of_bulk_writers_stays()
     {
