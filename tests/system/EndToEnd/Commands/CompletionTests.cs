@@ -12,7 +12,21 @@ public sealed class CompletionTests : IAsyncLifetime
     private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
     private readonly TempFolder _folder = new();
 
-    public async ValueTask InitializeAsync() => await _server.Start(TestContext.Current.CancellationToken);
+    public async ValueTask InitializeAsync()
+    {
+        var program = string.Join(' ', QuorateProcess.Words.Select(static word => $"'{word}'"));
+        // A completion gives up after 2 s, which a busy machine can exceed. Only then is an empty result requested again.
+        _folder.Write("quorate", $$"""
+            #!/bin/sh
+            while began=$(date +%s); do
+                output=$({{program}} "$@")
+                [ -z "$output" ] || break
+                [ $(($(date +%s) - began)) -ge 2 ] || break
+            done
+            printf '%s\n' "$output"
+            """);
+        await _server.Start(TestContext.Current.CancellationToken);
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -70,13 +84,25 @@ public sealed class CompletionTests : IAsyncLifetime
         Assert.Contains("/3;mark", File.ReadAllText(_folder["found"]), StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_path_is_completed_by_the_server_on_the_command_line()
+    {
+        Tools.NeedShell("sh");
+        var cancel = TestContext.Current.CancellationToken;
+        await QuorateProcess.Run(cancel, "create", "/app/config", "--parents", "--server", _server.Endpoint);
+        var line = $"quorate get --server {_server.Endpoint} /app/c";
+
+        var (_, completed) = await Script.Run(new("sh", [_folder["quorate"], $"[suggest:{line.Length}]", line]), cancel);
+
+        Assert.Equal("/app/config", completed.Trim());
+    }
+
     // After the Tab key, Ctrl-A goes to the start of the line. There printf is typed, which writes the arguments.
     private static string Completing(string beginning) => $"quorate get {beginning}\t\u0001printf '%s\\n' >>words ";
 
     private async Task Type(string shell, string[] lines)
     {
         var cancel = TestContext.Current.CancellationToken;
-        _folder.Write("quorate", $"#!/bin/sh\nexec '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' \"$@\"\n");
         var start = new ProcessStartInfo("script", ["-qc", $"chmod +x quorate; exec {shell}", "/dev/null"])
         {
             WorkingDirectory = _folder.Path,

@@ -231,13 +231,10 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Shells_complete_commands_and_the_paths_of_znodes()
+    public async Task Shells_complete_commands()
     {
         var cancel = TestContext.Current.CancellationToken;
-        await Run(cancel, "create", "/app/config", "--parents");
-        var path = $"quorate get --server {_server.Endpoint} /app/c";
-        foreach (var (line, completed) in ((string, string)[])[("quorate mem", "members"), (path, "/app/config")])
-            Assert.Equal(completed, (await QuorateProcess.Run(cancel, $"[suggest:{line.Length}]", line)).Output.Trim());
+        Assert.Equal("members", (await QuorateProcess.Run(cancel, "[suggest:11]", "quorate mem")).Output.Trim());
         Assert.Equal("leader\nlock\nlog-level\nls", string.Join('\n', (await QuorateProcess.Run(cancel, "[suggest:9]", "quorate l")).Output
             .Split('\n', StringSplitOptions.TrimEntries).Where(static word => word.StartsWith('l'))));
     }
