@@ -216,11 +216,23 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
-            HostLog.CutOff(log, options.StopTimeout.TotalSeconds);
+            ReportForcedStop();
             return;
         }
         _disk.Stop();
         HostLog.Stopped(log, HostMeters.LongestStep.TotalMilliseconds, HostMeters.LongestPause.TotalMilliseconds);
+    }
+
+    private void ReportForcedStop()
+    {
+        var seconds = options.StopTimeout.TotalSeconds;
+        if (options.Settings.FlushBeforeReply)
+        {
+            HostLog.CutOff(log, seconds);
+            return;
+        }
+        Failure = $"The shutdown timed out after {seconds:0} s. With forceSync=no, acknowledged writes may be lost, as after a crash.";
+        HostLog.Failed(log, Failure);
     }
 
     /// <inheritdoc/>

@@ -39,7 +39,7 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
 
     /// <summary>
     /// Proves that this member's disk holds the log up to an index. There is no proof if the entry's term is not in memory any more, or if
-    /// the member acknowledges before it flushes: then even an orderly stop can lose acknowledged entries.
+    /// the member acknowledges before it flushes: then a crash can lose acknowledged entries.
     /// </summary>
     public AcknowledgedEntry Prove(LogIndex index)
     {

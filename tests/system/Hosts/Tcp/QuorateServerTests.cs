@@ -56,6 +56,27 @@ public sealed class QuorateServerTests : IDisposable
         Assert.All(log.All, static line => Assert.StartsWith("Information: ", line, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_forced_stop_is_a_failure_if_acknowledged_writes_may_be_lost(bool forceSync)
+    {
+        var cancel = Cancel;
+        var log = new LogLines();
+        await using var server = await RunningServer.Start(
+            _folder.Path, cancel, options => options with { Settings = options.Settings with { FlushBeforeReply = forceSync } }, log);
+        using var released = new ManualResetEventSlim();
+        var blocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var blocking = server.Server.Queries!.Ask(_ => blocked.TrySetResult() && released.Wait(TimeSpan.FromMinutes(1), cancel));
+        await blocked.Task;
+
+        await server.Server.StopAsync(new CancellationToken(canceled: true));
+        released.Set();
+        await blocking;
+
+        Assert.Equal(forceSync, server.Server.Failure is null);
+        Assert.Equal(forceSync, log.All.Any(static line => line.Contains("No acknowledged write is lost", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task A_session_survives_a_stop_and_a_start()
     {
