@@ -181,7 +181,7 @@ internal sealed partial class Raft
     {
         switch (Outcome(_preVote))
         {
-            case VoteOutcome.Won when !CannotApply:   // which may have begun after the pre-vote
+            case VoteOutcome.Won when !CannotApply:   // the member may have become blocked while it waited for the responses
                 Campaign(now, forced: false);
                 break;
             case VoteOutcome.Won or VoteOutcome.Lost:

@@ -13,6 +13,9 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     /// <summary>The words that start <see cref="DefaultProgram"/>.</summary>
     public static string[] Words => Tools.CommandLine(DefaultProgram);
 
+    /// <summary><see cref="Words"/>, quoted for a shell.</summary>
+    public static string QuotedWords => string.Join(' ', Words.Select(static word => $"'{word}'"));
+
     /// <summary>The program: the command of this repository, or that of another version. It is a .dll or a native program.</summary>
     public string Program { get => field ??= DefaultProgram; set; }
 

@@ -14,12 +14,11 @@ public sealed class CompletionTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        var program = string.Join(' ', QuorateProcess.Words.Select(static word => $"'{word}'"));
         // A completion gives up after 2 s, which a busy machine can exceed. Only then is an empty result requested again.
         _folder.Write("quorate", $$"""
             #!/bin/sh
             while began=$(date +%s); do
-                output=$({{program}} "$@")
+                output=$({{QuorateProcess.QuotedWords}} "$@")
                 [ -z "$output" ] || break
                 [ $(($(date +%s) - began)) -ge 2 ] || break
             done

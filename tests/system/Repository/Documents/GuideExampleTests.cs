@@ -97,7 +97,7 @@ public sealed class GuideExampleTests(QuorateFixture quorate) : IClassFixture<Qu
     private ProcessStartInfo Shell(string script)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the commands of the guides are for Linux");
-        var program = string.Join(' ', QuorateProcess.Words.Select(static word => $"'{word}'"));
+        var program = QuorateProcess.QuotedWords;
         return new("/bin/sh", ["-ec", $"quorate() {{ {program} \"$@\"; }}\n{script}"]) { WorkingDirectory = _folder.Path };
     }
 }
