@@ -33,24 +33,37 @@ internal sealed partial class Contender
     /// <summary>Creates the queue's path and missing ancestors as containers, which are deleted when they become empty.</summary>
     private void CreateParents(RecipeEffects effects)
     {
-        var path = _settings.Path.Span;
         // The client may never have room for all creates at once, so those that it has accepted are not repeated.
         var skipped = _retriedParent ?? 0;
         _parentsFrom = _lastTicket + 1;
         _retriedParent = null;
         _lastTicket += skipped;   // so the distance of a ticket from _parentsFrom is the level of its ancestor
-        var level = 0UL;
+        CreateContainers((int)skipped, effects);
+        _parentsTo = _lastTicket;
+    }
+
+    private void CreateGuessedParents(RecipeEffects effects)
+    {
+        var levels = Path.Count((byte)'/');
+        CreateContainers(skippedLevels: levels - GuessedParents, effects);
+        _guessesTo = _lastTicket;
+    }
+
+    private void CreateContainers(int skippedLevels, RecipeEffects effects)
+    {
+        var path = _settings.Path.Span;
+        var level = 0;
         for (var end = 1; end < path.Length; end++)
         {
             var isEndOfName = end + 1 == path.Length || path[end + 1] == '/';
             if (!isEndOfName)
                 continue;
             level++;
-            if (level <= skipped)
+            if (level <= skippedLevels)
                 continue;
             var start = effects.Writer.Position;
             RequestRecord.Create(effects.Writer, path[..(end + 1)], default, Acl, ZnodeKind.Container);
-            _parentsTo = Request(OpCode.CreateContainer, effects, start);
+            Request(OpCode.CreateContainer, effects, start);
         }
     }
 

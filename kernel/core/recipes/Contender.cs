@@ -48,6 +48,7 @@ internal sealed partial class Contender
     // The ticket of the last request of each kind. Except for the sync, it is 0 while no such request is outstanding.
     private ulong _creating, _syncing, _searching, _verifying, _listing, _deleting;
     private ulong _parentsFrom, _parentsTo;   // the first and the last ticket of the creates of ancestors
+    private ulong _guessesTo;                 // the tickets up to this one belong to the creates of GuessedParents
 
     private enum Phase : byte
     {
@@ -115,6 +116,12 @@ internal sealed partial class Contender
 
     /// <summary>What the contender shares with the others of its session and path. Set it before the first reply.</summary>
     public LocalQueue LocalQueue { get; set; } = new();
+
+    /// <summary>How many znodes at the end of the path are probably missing. Set it before the first step.</summary>
+    public int GuessedParents { get; set; }
+
+    /// <summary>How many znodes of the path this contender is known to have created.</summary>
+    public int CreatedParents { get; private set; }
 
     private Instant GivesUpAt => _isLastTry ? _settings.TryUntil : _settings.WaitUntil;
 
@@ -190,6 +197,9 @@ internal sealed partial class Contender
 
     private void Join(RecipeEffects effects)
     {
+        // Retries do not guess: if the client has capacity for only one request, the guess would take it every time.
+        if (_lastTicket == 0)
+            CreateGuessedParents(effects);
         // Find out first whether a znode exists. With two znodes in the queue, the contender would wait for itself forever (S-45).
         if (_isCreateUnknown)
             Search(effects);

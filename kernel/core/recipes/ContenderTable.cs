@@ -14,6 +14,7 @@ internal sealed class ContenderTable<TOwner>
     private readonly Dictionary<string, LocalQueue> _queues = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<Entry>> _watchers = new(StringComparer.Ordinal);
     private readonly Deadlines _timers = new();
+    private readonly NewPathGuess _guess = new();
     private int _holders;
 
     private sealed class Entry(TOwner owner, int slot, string queue)
@@ -27,6 +28,9 @@ internal sealed class ContenderTable<TOwner>
         public List<string> WatchedPaths { get; } = [];
 
         public bool IsHolder { get; set; }
+
+        /// <summary>Whether the contender is the session's first on its path, and has yet to find out whether the path exists.</summary>
+        public bool IsProbingPath { get; set; }
     }
 
     public int Count => _entries.Count;
@@ -51,7 +55,11 @@ internal sealed class ContenderTable<TOwner>
         _slots[slot] = entry;
         _entries.Add(contender, entry);
         if (!_queues.TryGetValue(entry.Queue, out var queue))
+        {
             _queues.Add(entry.Queue, queue = contender.LocalQueue);
+            contender.GuessedParents = _guess.MissingParents;
+            entry.IsProbingPath = true;
+        }
         queue.Contenders++;
         contender.LocalQueue = queue;
     }
@@ -64,6 +72,11 @@ internal sealed class ContenderTable<TOwner>
         if (entry.IsHolder != contender.IsHolder)
             _holders += contender.IsHolder ? 1 : -1;
         entry.IsHolder = contender.IsHolder;
+        if (entry.IsProbingPath && !contender.Name.IsEmpty)
+        {
+            entry.IsProbingPath = false;
+            _guess.Record(contender.CreatedParents);
+        }
         var due = contender.DueAt(fenceAt: Instant.Never);
         if (due == Instant.Never || contender.IsOver)
             _timers.Clear(entry.Slot);

@@ -17,10 +17,16 @@ internal sealed partial class ScriptedContender
     private readonly RecipeEffects _effects = new();
     private readonly List<(ulong Ticket, OpCode Op)> _asked = [];
     private readonly List<string> _output = [];
+    private readonly ContenderTable<Contender>? _table;
+    private readonly string _path;
     private string _prefix = "";
 
-    public ScriptedContender(LockMode? mode = null, Instant? waitUntil = null, string path = Queue, Instant? tryUntil = null)
+    public ScriptedContender(
+        LockMode? mode = null, Instant? waitUntil = null, string path = Queue, Instant? tryUntil = null,
+        ContenderTable<Contender>? table = null)
     {
+        _table = table;
+        _path = path;
         Contender = new(new()
         {
             Path = Bytes(path),
@@ -29,6 +35,7 @@ internal sealed partial class ScriptedContender
             WaitUntil = waitUntil ?? Instant.Never,
             TryUntil = tryUntil ?? Instant.Origin,
         }, seed: 1);
+        table?.Add(Contender, Contender);
         Tick();
     }
 
@@ -75,7 +82,7 @@ internal sealed partial class ScriptedContender
     public ScriptedContender Event(string name, WatchEvent what = WatchEvent.NodeDeleted) => Step(Input(RecipeInputKind.Event) with
     {
         Event = what,
-        Bytes = Bytes($"{Queue}/{FullName(name)}"),
+        Bytes = Bytes($"{_path}/{FullName(name)}"),
     });
 
     /// <summary>Answers the oldest request with an operation code.</summary>
@@ -94,7 +101,7 @@ internal sealed partial class ScriptedContender
     }
 
     public ScriptedContender Created(string name) =>
-        Answer(OpCode.Create, ErrorCode.Ok, writer => writer.Buffer(Bytes($"{Queue}/{FullName(name)}")));
+        Answer(OpCode.Create, ErrorCode.Ok, writer => writer.Buffer(Bytes($"{_path}/{FullName(name)}")));
 
     public ScriptedContender Read(long czxid, long? owner = null) => Answer(OpCode.GetData, ErrorCode.Ok, writer =>
     {
@@ -160,6 +167,7 @@ internal sealed partial class ScriptedContender
         for (var i = 0; i < _effects.Count; i++)
             Record(_effects[i]);
         _effects.Clear();
+        _table?.Stepped(Contender);
         return this;
     }
 
