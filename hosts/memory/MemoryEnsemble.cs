@@ -96,8 +96,8 @@ public sealed class MemoryEnsemble : IDisposable
     internal event Action<ServerId, ServerId, byte[]>? FrameArrives;
 
     /// <summary>
-    /// Starts an additional server, with an empty disk unless one was supplied for its ID. It follows the cluster as a non-member, and
-    /// serves clients like an observer, until a reconfiguration adds it.
+    /// Starts an additional server, with an empty disk unless one was supplied for its ID. It follows the cluster as a non-member until a
+    /// reconfiguration adds it. If <see cref="Settings.ReconfigEnabled"/> is set, it serves clients like an observer in the meantime.
     /// </summary>
     /// <exception cref="InvalidOperationException">The cluster has a single member, which does not accept peer connections.</exception>
     public MemoryMember Join()

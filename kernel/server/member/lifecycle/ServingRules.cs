@@ -12,6 +12,7 @@ namespace Quorate.Kernel.Members;
 internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
 {
     private readonly Raft _raft = context.Raft;
+    private readonly bool _hasObserverLine = context.Settings.Ensemble.Exists(line => line.Id == context.Settings.Id && line.IsObserver);
     private bool _isLaxerThanLeader;
 
     /// <summary>Whether this member follows an established leader, and has applied all that was acknowledged before the election.</summary>
@@ -19,6 +20,12 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
         _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !lifecycle.IsTakingOver;
 
     private bool IsCaughtUpFollower => FollowsEstablishedLeader && !lifecycle.IsExcluded && _raft.Applied >= _raft.CatchUpTarget;
+
+    /// <summary>
+    /// Whether this server may serve before it is added. With reconfigEnabled, ZooKeeper's tools wait for that before they add it. Without
+    /// it, ZooKeeper's operators only edit the server lines, and would take a serving participant for a voter.
+    /// </summary>
+    private bool MayServeAsJoiner => (_hasObserverLine || context.Settings.ReconfigEnabled) && !_isLaxerThanLeader;
 
     /// <summary>Begins to serve as the leader, whose no-op entry was applied.</summary>
     public void BeginAsLeader()
@@ -72,7 +79,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     private void UpdateStanding(Effects effects)
     {
         var standing = !lifecycle.IsInEnsemble || _raft.IsMember ? Standing.Member
-            : _raft.IsJoiner && !_isLaxerThanLeader ? Standing.Joiner
+            : _raft.IsJoiner && MayServeAsJoiner ? Standing.Joiner
             : Standing.Excluded;
         if (standing == lifecycle.Standing)
             return;
@@ -87,6 +94,8 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
         {
             Standing.Member => $"This server is now a member of {cluster}.",
             Standing.Joiner => $"This server is not a member of {cluster} yet. Until a reconfig adds it, it serves like an observer.",
+            _ when _raft.IsJoiner => $"This server is not a member of {cluster} yet. It will not serve clients until quorate members add "
+                + "or the autopilot adds it. Editing the server lines in zoo.cfg does not change the membership.",
             _ => $"This server is not a member of {cluster}. It will not serve clients until a reconfig adds it. "
                 + "If it was removed permanently, stop this server.",
         };

@@ -5,8 +5,8 @@ internal enum Standing : byte
 {
     /// <summary>A voter or an observer, or a server that follows no ensemble yet.</summary>
     Member,
-    /// <summary>A server that waits to be added. It serves clients like an observer.</summary>
+    /// <summary>A server that waits to be added, and whose settings let it serve clients like an observer until then.</summary>
     Joiner,
-    /// <summary>A server that may have been removed, or whose id belongs to another disk. It serves no clients.</summary>
+    /// <summary>Any other non-member, such as a removed server or one whose id belongs to another disk. It serves no clients.</summary>
     Excluded,
 }

@@ -27,6 +27,31 @@ public sealed class JoinerTests : IDisposable
         Assert.Equal(("follower", false, true), (joiner.Server.Admin.Mode, joiner.Server.IsJoiner, joiner.Server.Readiness.WasReady));
     }
 
+    [Theory]
+    [InlineData(false, false, false), InlineData(true, false, true), InlineData(false, true, true), InlineData(true, true, true)]
+    public void A_joiner_serves_only_with_an_observer_line_or_with_reconfig_enabled(bool isObserver, bool isReconfigEnabled, bool serves)
+    {
+        var output = new List<string>();
+        var world = WorldWithJoiner(voters: 3, output, new() { ReconfigEnabled = isReconfigEnabled }, isObserver: isObserver);
+        Assert.Equal(serves, OpensSession(world, 4));
+        Assert.Equal(serves, world[4].Server.ServesReads);
+        Assert.Equal(!serves, output.Exists(static line => line.Contains("until quorate members add", StringComparison.Ordinal)));
+
+        world.End(4, keeps: null);
+        world.Restart(4);
+        world.Run(LongEnough);
+        Assert.Equal(serves, OpensSession(world, 4));
+    }
+
+    [Fact]
+    public void The_observer_line_of_another_server_does_not_let_a_joiner_serve()
+    {
+        var other = new EnsembleMember(new(5), "other:2888", IsObserver: true);
+        var world = WorldWithJoiner(voters: 3, [], new(), members => members with { Ensemble = [.. members.Ensemble, other] });
+        Assert.Equal(world[1].Server.LogEnd, world[4].Server.LogEnd);
+        Assert.False(OpensSession(world, 4));
+    }
+
     [Fact]
     public void A_joiner_and_a_deposed_leader_confirm_no_sync_and_the_client_must_move()
     {
@@ -148,19 +173,29 @@ public sealed class JoinerTests : IDisposable
     [InlineData(true, false, true), InlineData(false, false, false), InlineData(true, true, false)]
     public void A_joiner_of_a_closed_cluster_serves_only_if_it_is_as_strict(bool isClosed, bool skipsAcls, bool serves)
     {
-        var world = WorldWithJoiner(
-            voters: 3, [], new() { ClosedRoot = true }, members => members with { ClosedRoot = isClosed, SkipAcl = skipsAcls });
-        var client = new ServerClient("client", world[4], static _ => { }, null, isOperator: false);
+        foreach (var isObserver in (bool[])[true, false])
+        {
+            var closed = new Settings { ClosedRoot = true, ReconfigEnabled = !isObserver };
+            var world = WorldWithJoiner(
+                voters: 3, [], closed, members => members with { ClosedRoot = isClosed, SkipAcl = skipsAcls }, isObserver);
+            Assert.Equal(serves, OpensSession(world, 4));
+        }
+    }
+
+    private static bool OpensSession(ServerWorld world, int id)
+    {
+        var client = new ServerClient("client", world[id], static _ => { }, null, isOperator: false);
         world.Settle();
-        Assert.Equal(serves, client.Session != SessionId.None);
+        return client.Session != SessionId.None;
     }
 
     private static ServerWorld WorldWithJoiner(
-        int voters, List<string> output, Settings? settings = null, Func<Settings, Settings>? ofJoiner = null)
+        int voters, List<string> output, Settings? settings = null, Func<Settings, Settings>? ofJoiner = null, bool isObserver = false)
     {
-        var world = new ServerWorld(voters, 0, settings ?? new(), new(), (_, text) => output.Add(text), static _ => { });
+        settings ??= new() { ReconfigEnabled = true };
+        var world = new ServerWorld(voters, 0, settings, new(), (_, text) => output.Add(text), static _ => { });
         world.Elect(1);
-        var own = new EnsembleMember(new((byte)(voters + 1)), "joiner:2888");
+        var own = new EnsembleMember(new((byte)(voters + 1)), "joiner:2888", IsObserver: isObserver);
         var shared = ofJoiner?.Invoke(world[1].Settings) ?? world[1].Settings;
         world.Replace(new(world, shared with { Id = own.Id, Ensemble = [.. shared.Ensemble, own] }));
         world.Restart(own.Id.Value);

@@ -35,11 +35,14 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         });
     }
 
-    [Fact]
-    public async Task A_new_server_is_not_added()
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_new_server_is_not_added(bool isReconfigEnabled)
     {
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
         _operator[4].Settings["admin.serverPort"] = $"{port}";
+        if (isReconfigEnabled)
+            await EnableReconfig();
         await _operator[4].Start();
         await _operator.Finds(at: 4, "not-a-member");
         using var client = new HttpClient();
@@ -48,13 +51,21 @@ public sealed class CommandMistakeTests : IAsyncLifetime
             using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/readyz"), cancel);
             return (await answer.Content.ReadAsStringAsync(cancel)).Contains("is not a member", StringComparison.Ordinal);
         });
-        await _operator.Until(() => _operator[4].ServesReads());
+        await _operator.Until(async () => await _operator[4].ServesReads() == isReconfigEnabled);
         foreach (var page in (string[])["znode/kept", "subtrees?path=/"])
         {
             using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/api/{page}"), cancel);
             Assert.Contains("is not a member", await answer.Content.ReadAsStringAsync(cancel), StringComparison.Ordinal);
         }
         await _operator.Recovers(at: 4, "add");
+
+        async Task EnableReconfig()
+        {
+            for (var id = 1; id <= 4; id++)
+                _operator[id].Settings["reconfigEnabled"] = "true";
+            for (var id = 1; id <= 3; id++)
+                await _operator[id].Start();
+        }
     }
 
     [Theory]
