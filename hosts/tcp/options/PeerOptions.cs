@@ -8,6 +8,8 @@ public sealed record PeerOptions
 
     internal const string TrustStoreKey = TlsPrefix + "trustStore.location";
 
+    internal const int KeepAliveCheckSeconds = 2;
+
     /// <summary>How long a member waits for each step of a handshake with another.</summary>
     internal static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(3);
 
@@ -52,6 +54,9 @@ public sealed record PeerOptions
 
     /// <summary>The largest number of unsent bytes for a member. Above it, the link is closed and restored.</summary>
     internal long UnsentBytesMax { get; init; } = 32 << 20;
+
+    /// <summary>The real time between two keepalive checks of a link. Only tests change it.</summary>
+    internal TimeSpan KeepAliveCheckInterval { get; init; } = TimeSpan.FromSeconds(KeepAliveCheckSeconds);
 
     /// <summary>Returns the listen address, omitting secrets.</summary>
     public override string ToString() => $"PeerOptions {{ Listen = {Listen} }}";

@@ -53,7 +53,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
 
     private async Task<PeerSocket?> Linked(PeerAddress address, CancellationToken stop)
     {
-        Transport? plain = null;
+        PlainTransport? plain = null;
         PeerSocket? link = null;
         using var slow = CancellationTokenSource.CreateLinkedTokenSource(stop);
         try
@@ -101,7 +101,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         }
     }
 
-    private async Task<PeerSocket?> Handshake(Socket socket, Transport plain, PeerAddress address)
+    private async Task<PeerSocket?> Handshake(Socket socket, PlainTransport plain, PeerAddress address)
     {
         // If the port is in the ephemeral range and nothing listens, TCP can connect the socket to itself.
         if (Equals(socket.LocalEndPoint, socket.RemoteEndPoint))

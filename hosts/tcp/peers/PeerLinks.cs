@@ -44,6 +44,7 @@ internal sealed class PeerLinks : IDisposable
             silence > SilenceMin ? silence : SilenceMin,
             log, new RepeatedMessageFilter(RepeatedLineInterval))
         {
+            KeepAliveCheckInterval = options.KeepAliveCheckInterval,
             SecretFile = secrets,
             SecretTls = self.Secrets.HasSecret ? new() : null,
             DialsPlain = options.DialsPlain,

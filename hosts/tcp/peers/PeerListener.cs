@@ -30,7 +30,7 @@ internal sealed class PeerListener(
             await link.Receive();
     }
 
-    private async Task<PeerSocket?> Authenticated(Socket socket, Transport plain)
+    private async Task<PeerSocket?> Authenticated(Socket socket, PlainTransport plain)
     {
         var caller = "";
         PendingSocket? pending = null;
@@ -60,7 +60,7 @@ internal sealed class PeerListener(
         }
     }
 
-    private async Task<PeerSocket?> Handshake(PendingSocket pending, Transport plain, string place)
+    private async Task<PeerSocket?> Handshake(PendingSocket pending, PlainTransport plain, string place)
     {
         var socket = pending.Socket;
         services.Prepare(socket);
@@ -79,7 +79,7 @@ internal sealed class PeerListener(
         }
     }
 
-    private async Task<PeerSocket?> Respond(PeerHandshake greeting, Socket socket, Transport plain, TlsHandshake? tls, string place)
+    private async Task<PeerSocket?> Respond(PeerHandshake greeting, Socket socket, PlainTransport plain, TlsHandshake? tls, string place)
     {
         var isNear = PeerServices.IsLocal(socket);
         var fault = await greeting.Respond(

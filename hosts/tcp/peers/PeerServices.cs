@@ -30,6 +30,9 @@ internal sealed record PeerServices(
         TlsWorkers: 0, Handshakes: 0, PeerOptions.HandshakeTimeout, TimeoutWhenFull: TimeSpan.FromMilliseconds(200),
         WaitMax: PeerOptions.HandshakeTimeout));
 
+    /// <inheritdoc cref="PeerOptions.KeepAliveCheckInterval"/>
+    public required TimeSpan KeepAliveCheckInterval { get; init; }
+
     /// <summary>The secrets if they come from a file.</summary>
     public Reloadable<PeerSecrets>? SecretFile { get; init; }
 
@@ -51,7 +54,7 @@ internal sealed record PeerServices(
         HostConnector.Connect(host, port, timeout, tried, cancel, Mailbox.Poller is null ? null : SocketWaiter.Connect);
 
     /// <summary>Returns the transport for a socket that may become a link. It owns the socket from now on.</summary>
-    public Transport TransportOf(Socket socket) =>
+    public PlainTransport TransportOf(Socket socket) =>
         Mailbox.Poller is { } poller ? new PeerTransport(socket, poller) : new PlainTransport(socket);
 
     /// <summary>Returns the transport of a connection to a member, after the handshake of <see cref="Tls"/> if there is one.</summary>
@@ -82,10 +85,10 @@ internal sealed record PeerServices(
         new(_gate, socket, SocketListener.Unmapped(socket.RemoteEndPoint).Address, PeerOptions.HandshakeTimeout);
 
     /// <summary>Creates a link. It ends when the secret or the certificate with which it began is no longer accepted.</summary>
-    public PeerSocket Link(PeerHandshake greeting, string place, Transport plain, TlsHandshake? tls)
+    public PeerSocket Link(PeerHandshake greeting, string place, PlainTransport plain, TlsHandshake? tls)
     {
         (plain as PeerTransport)?.MoveToPoller();
-        var link = new PeerSocket(greeting.Peer, greeting.ProcessId, place, greeting.Transport, this);
+        var link = new PeerSocket(greeting.Peer, greeting.ProcessId, place, greeting.Transport, plain, this);
         tls?.Recheck(() => !link.Ended.IsCompleted, link.Abort);
         _ = SecretFile?.Recheck(
             () => !link.Ended.IsCompleted,

@@ -8,7 +8,8 @@ namespace Quorate.Hosts.Tcp;
 /// Received buffers go to the kernel thread without a copy, like those of clients. Sending never blocks. If the unsent bytes exceed a
 /// limit, the link is closed and restored; consensus sends the missing data again.
 /// </remarks>
-internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddress, Transport transport, PeerServices services)
+internal sealed class PeerSocket(
+    ServerId id, ulong processId, string remoteAddress, Transport transport, PlainTransport plain, PeerServices services)
 {
     private const int ReceiveBytesMin = 16 << 10;
     private const int ReceiveBytesMax = 256 << 10;
@@ -18,8 +19,11 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
 
     private readonly SocketInputs _inputs = new(transport, services.Mailbox);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly LinkKeepAlive _keepAlive = new();
     private TaskCompletionSource? _answer;
     private int _questions;   // pings that are not answered yet
+    private int _sends;   // only a change matters, so a lost increment is harmless
+    private volatile bool _isReceiving;
     private string? _endReason;
     private int _receiveBytes = ReceiveBytesMin;
 
@@ -38,6 +42,10 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     /// <summary>Completes when the link has ended. The kernel learns that before any event of a new link with the same member.</summary>
     public Task Ended => _ended.Task;
 
+    /// <summary>The traffic so far. Receives are counted below TLS, because a narrow link can take long to deliver one record.</summary>
+    /// <remarks>A pending receive does not prove that this side reads: the kernel thread completes it, and may be busy.</remarks>
+    public LinkActivity Activity => new(_sends, plain.Receives, IsReading: _isReceiving && !plain.HasUnreadBytes);
+
     /// <summary>Receives until the link ends.</summary>
     public async Task Receive()
     {
@@ -45,6 +53,8 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         HostLog.PeerLinked(services.Log, Id, RemoteAddress);
         var why = "this server is shutting down";
         var isFault = false;
+        using var checks = new PeriodicTimer(services.KeepAliveCheckInterval);
+        _ = KeepAlive(checks);
         try
         {
             if (await services.Mailbox.Put(QueuedInput.Of(InputKind.PeerConnected, Id, this)))
@@ -76,6 +86,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         Invariant.Holds(frame.Length > 0 && frame.Length <= services.FrameBytesMax);
         Span<byte> head = stackalloc byte[PeerFrames.HeadLength];
         BinaryPrimitives.WriteInt32LittleEndian(head, frame.Length);
+        _sends++;
         if (Output.Append(head, frame) || _endReason is not null)
             return;
         HostMeters.SlowPeers.Add(1);
@@ -100,8 +111,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     public async Task<bool> Answers(TimeSpan waitMax)
     {
         var answer = _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Interlocked.Increment(ref _questions);
-        SendEmpty();
+        Ping();
         // Wait in several steps: if this process is paused, that uses up one step and not the whole timeout.
         for (var left = Pieces; left > 0; left--)
         {
@@ -112,6 +122,34 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
                 return false;
         }
         return false;
+    }
+
+    /// <summary>Pings the peer if the link is idle, and closes the link if it is silent.</summary>
+    public void CheckActivity()
+    {
+        switch (_keepAlive.Check(Activity))
+        {
+            case KeepAliveAction.Ping:
+                Ping();
+                break;
+            case KeepAliveAction.Close:
+                Abort($"nothing was received from it for {LinkKeepAlive.CloseAfter.TotalSeconds} s");
+                break;
+        }
+    }
+
+    /// <summary>Runs the checks in the thread pool, so that a member whose kernel thread is busy still pings its peers.</summary>
+    private async Task KeepAlive(PeriodicTimer checks)
+    {
+        try
+        {
+            while (await checks.WaitForNextTickAsync())
+                CheckActivity();
+        }
+        catch (Exception e) when (Transport.IsEnd(e))
+        {
+            // The socket was closed during a check.
+        }
     }
 
     /// <summary>Receives until the peer closes the link. Returns the reason, and whether it is a fault of the peer.</summary>
@@ -125,7 +163,9 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
             {
                 if (filled == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer);
+                _isReceiving = true;
                 var received = await _inputs.Receive(buffer.AsMemory(filled));
+                _isReceiving = false;
                 if (received == 0)
                     return ("it closed the connection", false);
                 HostMeters.BytesReceived.Add(received);
@@ -164,11 +204,18 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     {
         if (Volatile.Read(ref _questions) == 0)
         {
+            _sends++;
             SendEmpty();
             return;
         }
         Interlocked.Decrement(ref _questions);
         _answer?.TrySetResult();
+    }
+
+    private void Ping()
+    {
+        Interlocked.Increment(ref _questions);
+        SendEmpty();
     }
 
     private void SendEmpty()

@@ -3,9 +3,19 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A plain TCP connection.</summary>
 internal class PlainTransport(Socket socket) : Transport
 {
+    /// <summary>The number of receives begun. A reader begins the next one only after bytes have arrived.</summary>
+    public int Receives { get; protected set; }
+
+    /// <summary>Whether bytes have arrived that no receive has taken yet.</summary>
+    public bool HasUnreadBytes => Socket.Available > 0;
+
     protected Socket Socket { get; } = socket;
 
-    public override ValueTask<int> Receive(Memory<byte> buffer) => Socket.ReceiveAsync(buffer, SocketFlags.None);
+    public override ValueTask<int> Receive(Memory<byte> buffer)
+    {
+        Receives++;
+        return Socket.ReceiveAsync(buffer, SocketFlags.None);
+    }
 
     public override int TrySend(ReadOnlySpan<byte> bytes)
     {

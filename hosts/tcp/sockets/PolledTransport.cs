@@ -24,6 +24,7 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
             _isWatched = _isWatched || (_descriptor != Closed && poller.TryWatch(_descriptor, this));
             if (!_isWatched)
                 return base.Receive(buffer);
+            Receives++;
             _buffer = buffer;
             _isReceiving = true;
             _receive.Reset();

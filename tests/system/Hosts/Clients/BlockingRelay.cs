@@ -22,6 +22,9 @@ internal sealed class BlockingRelay : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
+    /// <summary>Returns the connection to the server that has this local port.</summary>
+    public Socket SocketAt(int port) => _sockets.Last(socket => socket.LocalEndPoint is IPEndPoint local && local.Port == port);
+
     /// <summary>Ends the connections so far.</summary>
     public void Break()
     {

@@ -63,6 +63,12 @@ internal sealed class TestPeer : IDisposable
             return _linked.GetValueOrDefault(to.Id.Value)?.Output.UnsentBytes ?? 0;
     }
 
+    public PeerSocket LinkWith(TestPeer other)
+    {
+        lock (_gate)
+            return _linked[other.Id.Value];
+    }
+
     public Task<LinkFailure?> Probe(TestPeer other) => _links.Probe(other.Id, new("localhost", other.Port));
 
     public static ListenAddress Loopback(int port) => new("127.0.0.1", port, "server.1");

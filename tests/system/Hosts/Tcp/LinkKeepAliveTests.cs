@@ -1,0 +1,65 @@
+using CsCheck;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>The rule for idle and silent links, without sockets or a clock.</summary>
+public sealed class LinkKeepAliveTests
+{
+    private const int ChecksToPing = 10 / PeerOptions.KeepAliveCheckSeconds;
+    private const int ChecksToClose = 30 / PeerOptions.KeepAliveCheckSeconds;
+
+    /// <summary>Equal intervals come in runs, because independent ones would hardly ever add up to a long silence.</summary>
+    private static readonly Gen<Interval[]> Histories = Gen.Select(
+            Gen.Bool, Gen.Bool, Gen.Bool, Gen.Int[1, 20],
+            static (sends, receives, reads, count) => Enumerable.Repeat(new Interval(sends, receives, reads), count))
+        .Array[1, 20].Select(static runs => runs.SelectMany(static run => run).ToArray());
+
+    [Fact]
+    public void A_link_is_closed_exactly_after_30_seconds_of_reading_without_a_received_byte() => Histories.Sample(static history =>
+    {
+        foreach (var (index, action) in ActionsFor(history).Index())
+        {
+            var silence = history.Take(index + 1).Reverse().TakeWhile(static interval => !interval.Receives);
+            Assert.Equal(silence.Count(static interval => interval.Reads) == ChecksToClose, action == KeepAliveAction.Close);
+        }
+    });
+
+    [Fact]
+    public void A_ping_is_sent_exactly_after_every_10_seconds_without_a_send_even_while_not_reading() => Histories.Sample(static history =>
+    {
+        foreach (var (index, action) in ActionsFor(history).TakeWhile(static action => action != KeepAliveAction.Close).Index())
+        {
+            var idleChecks = history.Take(index + 1).Reverse().TakeWhile(static interval => !interval.Sends).Count();
+            Assert.Equal(idleChecks > 0 && idleChecks % ChecksToPing == 0, action == KeepAliveAction.Ping);
+        }
+    });
+
+    [Fact]
+    public void A_link_stays_up_however_rarely_the_peer_sends_or_reads() => Histories.Sample(static ofPeer =>
+    {
+        var peerActions = ActionsFor(ofPeer.Select(static interval => interval with { Receives = true }));
+        var own = ofPeer.Zip(
+            peerActions, static (peer, action) => new Interval(false, Receives: peer.Sends || action == KeepAliveAction.Ping, true));
+        Assert.DoesNotContain(KeepAliveAction.Close, ActionsFor(own));
+    });
+
+    /// <summary>Returns the action after each interval, until the link is closed.</summary>
+    private static IEnumerable<KeepAliveAction> ActionsFor(IEnumerable<Interval> history)
+    {
+        var keepAlive = new LinkKeepAlive();
+        var sends = 0;
+        var receives = 0;
+        foreach (var interval in history)
+        {
+            sends += interval.Sends ? 1 : 0;
+            receives += interval.Receives ? 1 : 0;
+            var action = keepAlive.Check(new(sends, receives, interval.Reads));
+            yield return action;
+            if (action == KeepAliveAction.Close)
+                yield break;
+        }
+    }
+
+    private readonly record struct Interval(bool Sends, bool Receives, bool Reads);
+}
