@@ -7,6 +7,8 @@ internal static class IgnoredKeys
 {
     private const string TimeoutKeys = "quorate.electionTimeout and quorate.heartbeat set how long members wait for each other";
     private const string Proof = "members authenticate with quorate.peerSecretFile or sslQuorum";
+    private const string OneCertificate = "members use ssl.quorum.keyStore and ssl.quorum.trustStore in both directions, so they need "
+        + "one certificate for both serverAuth and clientAuth, or a peer secret (quorate.peerSecretFile) instead of sslQuorum";
     private const string OneLink = "each pair of members uses one connection for elections, replication and forwarding";
     private const string Learner = "the speed at which members catch up adapts automatically";
     private const string Jvm = "it configures ZooKeeper's Java networking";
@@ -29,6 +31,8 @@ internal static class IgnoredKeys
         ("leaderServes", "every member serves clients"),
         ("quorum.*", Proof),
         ("ssl.quorum.clientAuth", "members always present certificates to each other"),
+        ("ssl.quorum.client.*", OneCertificate),
+        ("ssl.quorum.server.*", OneCertificate),
         ("ssl.*Store.type", "the file format is detected automatically"),
         ("ssl.quorum.clientHostnameVerification", "ssl.quorum.hostnameVerification applies to both sides"),
         ("ssl.quorum.*", Jvm),

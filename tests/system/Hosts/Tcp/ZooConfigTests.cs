@@ -298,6 +298,15 @@ public class ZooConfigTests
     }
 
     [Theory]
+    [InlineData("ssl.quorum.client.keyStore.location"), InlineData("ssl.quorum.client.keyStore.password")]
+    [InlineData("ssl.quorum.client.keyStore.type"), InlineData("ssl.quorum.server.trustStore.location")]
+    public void A_key_for_a_second_member_certificate_is_ignored_with_the_alternatives(string key)
+    {
+        var note = Assert.Single(Read(key, "x").Notes, note => note.Text.Contains($"{key} is ignored", StringComparison.Ordinal));
+        Assert.Contains("one certificate for both serverAuth and clientAuth, or a peer secret", note.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [MemberData(nameof(Refused))]
     public void An_invalid_value_is_refused_with_file_line_key_value_and_what_is_allowed(string key, string value, string allowed)
     {
