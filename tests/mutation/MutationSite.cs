@@ -37,9 +37,9 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
     /// <summary>The original code in one line.</summary>
     public string Code => string.Join(' ', Node.ToString().Split('\n', StringSplitOptions.TrimEntries));
 
-    /// <summary>Returns all sites of a source. Assertions have none, because a correct kernel works the same without them.</summary>
+    /// <summary>Returns all sites of a source. Checking code has none, because a correct kernel works the same without it.</summary>
     public static IEnumerable<MutationSite> In(SyntaxTree source) =>
-        source.GetRoot().DescendantNodes(static node => !IsAssertion(node)).SelectMany(At);
+        source.GetRoot().DescendantNodes(static node => !IsCheckingCode(node)).SelectMany(At);
 
     /// <summary>Returns a source with those mutants of a sample that lie in it, each behind the switch, and with counted loops.</summary>
     public static SyntaxTree Apply(SyntaxTree source, IReadOnlyList<MutationSite> sample)
@@ -93,6 +93,16 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
         ">=" => ">",
         _ => null,
     };
+
+    private static bool IsCheckingCode(SyntaxNode node) => node switch
+    {
+        CompilationUnitSyntax => IsCheckingFile(Path.GetFileName(node.SyntaxTree.FilePath)),
+        MethodDeclarationSyntax method => method.Identifier.Text == "CheckInvariants",
+        _ => IsAssertion(node),
+    };
+
+    private static bool IsCheckingFile(string name) =>
+        name is "Invariant.cs" or "Tree.Audit.cs" || name.EndsWith(".Invariants.cs", StringComparison.Ordinal);
 
     private static bool IsAssertion(SyntaxNode node) =>
         node is InvocationExpressionSyntax call && call.Expression.ToString().StartsWith("Invariant.", StringComparison.Ordinal);

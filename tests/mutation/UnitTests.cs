@@ -13,9 +13,12 @@ internal static class UnitTests
 
     private const string RootNamespace = "Quorate.Tests.";
 
+    /// <summary>A theory is internal if a parameter has an internal type.</summary>
+    private const BindingFlags AnyMethod = BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+
     private static readonly Dictionary<string, MethodInfo> Methods = Assembly.Load(Program).GetExportedTypes()
         .Where(static type => !type.IsAbstract && !IsSlow(type))
-        .SelectMany(static type => type.GetMethods())
+        .SelectMany(static type => type.GetMethods(AnyMethod))
         .Where(static method => method.GetCustomAttribute<FactAttribute>() is { Explicit: false, Skip: null })
         .Where(static method => method.ReturnType == typeof(void) && !IsSlow(method))
         .ToDictionary(static method => $"{method.ReflectedType!.FullName![RootNamespace.Length..]}.{method.Name}");
@@ -38,11 +41,28 @@ internal static class UnitTests
     private static void Call(MethodInfo method, object?[] row)
     {
         Type[] types = [.. method.GetParameters().Select(static parameter => parameter.ParameterType)];
-        var instance = Activator.CreateInstance(method.ReflectedType!);
+        var instance = CreateInstance(method.ReflectedType!);
         using (instance as IDisposable)
             method.Invoke(instance, TypeHelper.ConvertArguments(method.ResolveMethodArguments(row), types));
     }
 
+    /// <summary>Creates a test class. Like xunit, it passes an output helper to a constructor that takes one.</summary>
+    private static object? CreateInstance(Type testClass) =>
+        testClass.GetConstructor([typeof(ITestOutputHelper)])?.Invoke([new DiscardedOutput()]) ?? Activator.CreateInstance(testClass);
+
     private static bool IsSlow(MemberInfo member) =>
         member.GetCustomAttributes().OfType<ITraitAttribute>().Any(static it => it.GetTraits().Contains(new("Category", "Slow")));
+
+    private sealed class DiscardedOutput : ITestOutputHelper
+    {
+        public string Output => "";
+
+        public void Write(string message) { }
+
+        public void Write(string format, params object[] args) { }
+
+        public void WriteLine(string message) { }
+
+        public void WriteLine(string format, params object[] args) { }
+    }
 }

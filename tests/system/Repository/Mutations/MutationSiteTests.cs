@@ -34,6 +34,18 @@ public sealed class MutationSiteTests
     public void Assertions_and_necessary_assignments_have_no_mutants() => Assert.Equal(
         ["unmutated: a"], RunEachMutant("""string text; text = "a"; Invariant.Holds(text.Length > 0); return text;"""));
 
+    [Theory]
+    [InlineData("kernel/Raft.cs", "CheckQuorum", 1)]
+    [InlineData("kernel/Blobs.cs", "CheckInvariants", 0)]
+    [InlineData("kernel/Raft.Invariants.cs", "CheckPeers", 0)]
+    [InlineData("kernel/Tree.Audit.cs", "CheckChildren", 0)]
+    public void Invariant_checks_have_no_mutants(string path, string method, int expected)
+    {
+        var source = CSharpSyntaxTree.ParseText(
+            $$"""class Part { void {{method}}(int n) { n++; } }""", path: path, cancellationToken: TestContext.Current.CancellationToken);
+        Assert.Equal(expected, MutationSite.In(source).Count());
+    }
+
     private static List<string> RunEachMutant(string body)
     {
         var source = CSharpSyntaxTree.ParseText($$"""
