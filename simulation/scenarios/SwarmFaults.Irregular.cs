@@ -18,6 +18,7 @@ internal sealed partial class SwarmFaults
         if (scenario.Choice("swarm evictions").Below(3) == 0)
             Add(For(scenario.Storm, scenario.WarmUp, FaultKind.Enable, FaultTarget.Others) with { Branch = Failpoint.EvictEntries });
         DrawSeries("crash at flush", oneIn: 4, CrashAtFlush);
+        DrawSeries("snapshot at failpoint", oneIn: 6, RequestSnapshots);
         DrawSeries("failing reads", oneIn: 8, FailReads);
         DrawKind(Faults.Pauses, "limping", Limp, rare: true);
         if (scenario.NextSettings is not null)
@@ -77,6 +78,17 @@ internal sealed partial class SwarmFaults
             7 when scenario.Servers > 1 => fault with { Kind = FaultKind.Cut, Receivers = Split(ref chance).Left, BothWays = true },
             _ => fault with { Kind = FaultKind.Cut, Receivers = [FaultTarget.Others], BothWays = true },
         };
+    }
+
+    /// <summary>
+    /// Requests a snapshot at any moment, and another during the next install. Otherwise snapshots become due only as entries are applied,
+    /// which never happens during an install.
+    /// </summary>
+    private void RequestSnapshots(TimeSpan at, ref RandomStream chance)
+    {
+        var request = new Fault { At = at, Kind = FaultKind.Snapshot, Targets = AllMembers };
+        Add(request with { Trigger = Swarm.Pick(ref chance, Moments) });
+        Add(request with { Trigger = Failpoint.SnapshotReceived });
     }
 
     private void CrashAtFlush(TimeSpan at, ref RandomStream chance) => Add(For(Lasting(ref chance), at, FaultKind.Crash, AllMembers) with

@@ -6,6 +6,8 @@ namespace Quorate.Simulation;
 /// <param name="budget">The limit on the faults, or null for a dense storm.</param>
 internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates = null, FaultBudget? budget = null)
 {
+    private static readonly Failpoint[] Moments = [.. Enum.GetValues<Failpoint>().Where(static point => point >= Failpoints.FirstMoment)];
+
     private readonly FaultRates _rates = rates ?? FaultRates.ForSwarm;
     private readonly List<Fault> _faults = [];
     private readonly List<List<Fault>> _commonPatterns = [];   // those that count toward the budget
@@ -32,7 +34,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     /// <summary>Draws faults to add to a world that has its own. They leave its members and its data alone.</summary>
     public IEnumerable<Fault> DrawAdditional()
     {
-        foreach (var moment in Enum.GetValues<Failpoint>().Where(static point => point >= Failpoints.FirstMoment))
+        foreach (var moment in Moments)
         {
             var chance = scenario.Choice($"swarm fault {moment}");
             if (chance.Below(5) == 0)

@@ -465,6 +465,12 @@ internal enum Bug
     ResponseConfirmsLaterReports,
     [Planted("Bounded disk use", 3, "The short segments of many starts make no snapshot due, so they are never deleted.")]
     StartsPileUpSegments,
+
+    [Planted("Deletions", 3, "Old snapshots are never deleted.")]
+    OldSnapshotsKept,
+
+    [Planted("Installed snapshots", 3, "A member begins a snapshot of its own while it installs a received one.")]
+    SnapshotDuringInstall,
     [Planted("Room in the log", 3, "The leader's own clients wait for as long as any forwarded proposal does.")]
     OwnClientsStarve,
     [Planted("Room in the log", 3, "Forwarded proposals wait for as long as any of the leader's own clients does.")]
@@ -631,6 +637,9 @@ internal enum Bug
     FollowerIgnoresStop,
     [Planted("Members without a leader", 3, "A follower that has lost a leader never serves again.")]
     FollowerNeverServesAgain,
+
+    [Planted("Members without a leader", 3, "A leader change disconnects the clients of the other members.")]
+    LeaderChangeDisconnects,
     [Planted("Reconfigurations", 3, "A leader that has paused proposals for a reconfig never takes any again.")]
     ReconfigStopsProposalsForEver,
     [Planted("Reconfigurations", 3, "A leader stays in a joint membership while a voter that it removes is down.")]
@@ -754,6 +763,9 @@ internal enum Bug
 
     [Planted("The .NET client", 3, "A contender takes the previous znode of its own session for its only predecessor, across others.")]
     LocalQueueSkipsStranger,
+
+    [Planted("Recipes", 3, "A semaphore's waiter watches only its nearest predecessor, and sleeps although a permit is free.")]
+    WaiterMissesFreePermit,
 
     [Planted("The .NET client", 3, "A write that times out after it was sent is reported as not executed.")]
     TimedOutWriteNotExecuted,

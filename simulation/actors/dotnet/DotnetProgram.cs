@@ -12,8 +12,8 @@ internal sealed class DotnetProgram
     /// <summary>A limit of queued events that a transaction can exceed.</summary>
     private const int FewEvents = 2;
 
-    /// <summary>Longer than the pause of a recipe that has reached a limit of its client, by the slowest clock.</summary>
-    private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(300);
+    /// <summary>Longer than the pause of a recipe that has reached a limit of its client or the fence, by the slowest clock.</summary>
+    private static readonly TimeSpan RecipePause = TimeSpan.FromMilliseconds(300);
 
     private readonly List<DotnetTask> _tasks;
     private readonly List<QuorateSession> _sessions = [];
@@ -22,6 +22,8 @@ internal sealed class DotnetProgram
     private TaskCompletionSource _wake = new();
     private SessionState _lastEvent;
     private Zxid? _checkedAt;
+    private Instant _previousFence;
+    private TrueTime _fencedAt;
 
     public DotnetProgram(DotnetComputer computer)
     {
@@ -94,6 +96,9 @@ internal sealed class DotnetProgram
     /// <summary>Whether the tasks may reach a limit of the client.</summary>
     public bool MayOverload => HasFewEvents || Plan.MaxOutstandingRequests < new QuorateOptions().MaxOutstandingRequests;
 
+    /// <summary>Whether a contender may still pause because its turn came when the session's fence was reached.</summary>
+    public bool WasJustFenced => Computer.World.Now - TrueTime.Later(_fencedAt, Computer.PausedUntil) <= RecipePause;
+
     /// <summary>Removes the chroot from a path of the servers.</summary>
     public string Local(string path) => _hasChroot ? path[ApiPaths.Root.Length..] : path;
 
@@ -132,6 +137,7 @@ internal sealed class DotnetProgram
         if (session.State == SessionState.Connected)
             Computer.World.HistoryCheckers.Fence.Relies(
                 session.Id, session.FenceAt - session.Now, Computer.Clock, Computer.World.Scenario.AssumedDrift);
+        TrackFence(session);
         if (!isIdle)
             return;
         Checkers.Sessions.CheckNotifications(session, _lastEvent);
@@ -154,7 +160,15 @@ internal sealed class DotnetProgram
     {
         if (IsClosing || wire.Outstanding > 0 || wire.Seen == Zxid.Zero)
             return false;
-        return !MayOverload || Computer.World.Now - TrueTime.Later(wire.ActiveAt, Computer.PausedUntil) > OverloadPause;
+        return !MayOverload || Computer.World.Now - TrueTime.Later(wire.ActiveAt, Computer.PausedUntil) > RecipePause;
+    }
+
+    /// <summary>Records whether the fence was reached during a turn, even if a later reply in that turn has advanced it.</summary>
+    private void TrackFence(QuorateSession session)
+    {
+        if (Instant.Earlier(_previousFence, session.FenceAt) <= session.Now)
+            _fencedAt = Computer.World.Now;
+        _previousFence = session.FenceAt;
     }
 
     private void StateChanged(SessionState state)

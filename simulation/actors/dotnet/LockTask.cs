@@ -8,15 +8,21 @@ namespace Quorate.Simulation.Actors;
 /// <param name="queue">The path of the queue, which decides the recipe.</param>
 internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask(program)
 {
-    private const int Permits = 2;
-
     private (HeldLock Lock, Lease Lease)? _holding;
     private bool _hasGuardedZnode;
+
+    private int Permits => ApiPaths.PermitsOf(queue);
 
     public override void CheckIdle()
     {
         if (_holding is var (held, lease))
             Checkers.Leases.Check(held, lease, Checkers.Sessions.Find(lease.Handle.Client.Id)!.Seen, Program.IsClosing);
+    }
+
+    public override void CheckSettled(SessionId session, Zxid seen)
+    {
+        if (!Program.WasJustFenced)
+            Checkers.Leases.CheckWaiters(queue, session, seen);
     }
 
     protected override async Task Round()
@@ -113,8 +119,7 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
     {
         var computer = Program.Computer;
         var process = computer.Running;
-        var places = sharing == LockSharing.Counted ? Permits : 1;
-        var held = new HeldLock(queue, computer.Name, Program.Absolute(lease.Path), new(lease.FencingToken), sharing, places)
+        var held = new HeldLock(queue, computer.Name, Program.Absolute(lease.Path), new(lease.FencingToken), sharing, Permits)
         {
             MayAct = _ => computer.Running == process && lease.MayAct,
             Fence = () => computer.Clock.When(lease.Handle.Deadline),

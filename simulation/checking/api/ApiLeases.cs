@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of the leases that the .NET client grants. A lease has a znode of its session, whose creation is its token, and no earlier
 /// znode in the queue excludes it. Its cancellation token fires when it ends, and it ends only for a true reason. An observer is told of
-/// the first candidate in the queue.
+/// the first candidate in the queue. A contender does not keep waiting when its turn has come.
 /// </summary>
 /// <remarks>
 /// The data of a contender's znode is its <see cref="LockSharing"/>. <see cref="LockHistory"/> compares the holders in time.
@@ -11,6 +11,7 @@ namespace Quorate.Simulation.Checking;
 internal sealed class ApiLeases : ApiChecker
 {
     private readonly HashSet<string> _evicted = [];
+    private readonly HashSet<Zxid> _grantedTokens = [];
 
     public ApiLeases(World world)
         : base(world)
@@ -29,12 +30,24 @@ internal sealed class ApiLeases : ApiChecker
     /// <summary>Checks a lease that a call has returned. It may have ended on the way.</summary>
     public void Acquired(HeldLock held, SessionId session)
     {
+        _grantedTokens.Add(held.Token);
         if (Model.Find(held.Znode, held.Token) is not { } own || own.Czxid != held.Token || own.Owner != session)
             Report($"{held} has a lease, but session {session} has not created {held.Znode} at that zxid.");
         // The znodes ahead can only get fewer, so those that exist now have existed when the lease was granted.
-        var ahead = ChildrenOf(held.Queue, Model.Zxid).Where(it => it.Znode.Czxid < held.Token && Excludes(it.Znode, held)).ToList();
+        var ahead = Blockers(held.Queue, held.Token, held.Sharing == LockSharing.Shared, Model.Zxid);
         if (ahead.Count >= held.Places)
-            Report($"{held} has a lease, although it is behind {string.Join(" and ", ahead.Select(static other => other.Path))}.");
+            Report($"{held} has a lease, although it is behind {string.Join(" and ", ahead)}.");
+    }
+
+    /// <summary>Checks that each waiter of a session with nothing in flight is blocked, as of the zxid that the session has seen.</summary>
+    public void CheckWaiters(string queue, SessionId session, Zxid seen)
+    {
+        foreach (var (path, znode) in ChildrenOf(queue, seen))
+        {
+            var isWaiter = znode.Owner == session && !_grantedTokens.Contains(znode.Czxid);
+            if (isWaiter && Blockers(queue, znode.Czxid, IsReader(znode), seen).Count < ApiPaths.PermitsOf(queue))
+                Report($"It is the turn of {path} at zxid {seen}, which its session has seen, but the contender keeps waiting.");
+        }
     }
 
     /// <summary>Checks a call that has given up waiting, by the program's clock.</summary>
@@ -110,8 +123,11 @@ internal sealed class ApiLeases : ApiChecker
             World.LockHistory.Revocation.Evicted(delete.Path, entry.Zxid);
     }
 
-    private static bool Excludes(Znode other, HeldLock held) =>
-        held.Sharing != LockSharing.Shared || other.Data is not [(byte)LockSharing.Shared];
+    private static bool IsReader(Znode contender) => contender.Data is [(byte)LockSharing.Shared];
+
+    /// <summary>Returns the paths of the earlier znodes in a queue that count against a contender. Readers do not block a reader.</summary>
+    private List<string> Blockers(string queue, Zxid token, bool isReader, Zxid at) =>
+        [.. ChildrenOf(queue, at).Where(it => it.Znode.Czxid < token && !(isReader && IsReader(it.Znode))).Select(static it => it.Path)];
 
     private Zxid? LeaderAt(Zxid at) =>
         ChildrenOf(ApiPaths.Election, at).Select(static it => (Zxid?)it.Znode.Czxid).MinBy(static czxid => czxid!.Value.Value);

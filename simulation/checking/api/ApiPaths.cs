@@ -19,6 +19,9 @@ internal static class ApiPaths
 
     public const string Barriers = Root + "/barriers", DoubleBarrier = Root + "/rounds";
 
+    /// <summary>Returns how many contenders of a queue may hold it together, unless they are readers.</summary>
+    public static int PermitsOf(string queue) => queue == Semaphore ? 2 : 1;
+
     /// <summary>Returns the znode to which the holders of a lock write with guarded transactions.</summary>
     public static string GuardedBy(string queue) => $"{Root}/guarded-{PathRules.Name(queue)}";
 

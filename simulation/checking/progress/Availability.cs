@@ -115,7 +115,8 @@ internal sealed class Availability(World world) : Checker
         if (hasPassed && world.FaultAtlas.Loss is null && unserved.Any())
         {
             var waits = unserved.Select(server => Waits.Of(server, world) ?? new($"{server.Name} serves no new client", began)).ToList();
-            Report($"{situation}, but a new client's write is not acknowledged: {Waits.Text(waits)}.", waits[0]);
+            var finding = $"{situation}, but a new client's write is not acknowledged: {Waits.Text(waits)}.";
+            Report(Waits.WithVotingState(finding, world), waits[0]);
         }
         clients.ForEach(static client => client.Computer.Finish());
         return world.Checkers.Violation is null;

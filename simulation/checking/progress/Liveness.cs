@@ -75,6 +75,14 @@ internal sealed class Liveness(World world) : MemberChecker
     public bool MustKeepConnections(MemberComputer member) =>
         SettledSince(member) + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.ElectionTimeout) + 20 * Hop < world.Now;
 
+    /// <summary>Returns whether a member was settled so recently that it may not yet disconnect clients for lack of a leader.</summary>
+    /// <remarks>
+    /// It waits at least two election timeouts for a leader, and for the response to a touch report. That report may already have been in
+    /// flight for its own round trip and two confirmation rounds.
+    /// </remarks>
+    public bool MustAwaitLeader(MemberComputer member, TrueTime settledAt) =>
+        OnAnyClock(world.Now - settledAt + 6 * Hop) < 2 * member.Settings.ElectionTimeout;
+
     /// <summary>
     /// Returns whether a server may touch the session of a connection: it has not throttled the connection for too long, and the client
     /// is not frozen.
@@ -331,7 +339,7 @@ internal sealed class Liveness(World world) : MemberChecker
         if (since + limit < world.Now)
         {
             var wait = new Wait($"member {member.Id} {what}{(link is null ? "" : $" {link.Client.Name}")}", since);
-            world.Checkers.Report(property, $"Since {since} {wait.Text}.", wait);
+            world.Checkers.Report(property, Waits.WithVotingState($"Since {since} {wait.Text}.", world), wait);
         }
         return since != TrueTime.Never;
     }

@@ -37,6 +37,7 @@ internal sealed class Rest(World world) : Checker
             waits.Add(new("an export waits for its backup", world.LastFault));
         if (waits.Count == 0)
             waits.Add(new($"{world.Leader!.Name} leads, although it is outside the core", world.QuorumHealth.ElectedAt));
-        Report($"The {(world.Phase == Phase.Calm ? "core" : "healed cluster")} did not come to rest: {Waits.Text(waits)}.", waits[0]);
+        var group = world.Phase == Phase.Calm ? "core" : "healed cluster";
+        Report(Waits.WithVotingState($"The {group} did not come to rest: {Waits.Text(waits)}.", world), waits[0]);
     }
 }

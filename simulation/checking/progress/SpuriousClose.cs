@@ -2,7 +2,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of closed connections. A member that has been settled for a while closes a client's connection only for a reason that the
-/// world has seen, too: in what the client has sent, in the state of its session, or in the member's limits.
+/// world has seen, too: in what the client has sent, in the state of its session, or in the member's limits. A leader change is
+/// not a reason, so the rule still applies to established connections for a while after the member has lost its leader.
 /// </summary>
 internal sealed class SpuriousClose(World world) : MemberChecker
 {
@@ -11,6 +12,8 @@ internal sealed class SpuriousClose(World world) : MemberChecker
     private readonly HashSet<SessionId> _closing = [];   // by a decision that may not be committed yet
     private readonly TrueTime[] _installedAt = new TrueTime[world.Scenario.Servers];
     private readonly bool[] _mustStop = new bool[world.Scenario.Servers];
+    private readonly TrueTime[] _nextSampleAt = new TrueTime[world.Scenario.Servers];
+    private readonly TrueTime?[] _lastSettledAt = new TrueTime?[world.Scenario.Servers];
     private LogIndex _applied;
 
     /// <summary>Returns whether limits are so low that a well-behaved client can lose its connection to one of them.</summary>
@@ -18,7 +21,11 @@ internal sealed class SpuriousClose(World world) : MemberChecker
         || limits.NotificationBytesPerTransaction <= 1000 || limits.AclEntriesPerTransaction <= 1000;
 
     /// <inheritdoc/>
-    public override void Started(ServerId member) => _mustStop[world.NodeOf(member)] = false;
+    public override void Started(ServerId member)
+    {
+        _mustStop[world.NodeOf(member)] = false;
+        _lastSettledAt[world.NodeOf(member)] = null;
+    }
 
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites) => _applied = start;
@@ -46,20 +53,43 @@ internal sealed class SpuriousClose(World world) : MemberChecker
             return;
         _applied = entry.Index;
         _firstAppliedAt[entry.Index] = world.Now;
-        if (entry.Command.Kind == CommandKind.Attach)
+        if (entry is { Command.Kind: CommandKind.Attach, Answer: ErrorCode.Ok })
             _attachedAt[entry.Command.Session] = (_attachedAt.GetValueOrDefault(entry.Command.Session).Last, world.Now);
+    }
+
+    /// <summary>Samples whether a member is settled. Doing so after every batch would slow down busy runs.</summary>
+    public override void BatchEnded(MemberComputer member)
+    {
+        if (world.Now < _nextSampleAt[member.Node])
+            return;
+        _nextSampleAt[member.Node] = world.Now + member.Settings.HeartbeatInterval;
+        if (IsSettled(member))
+            _lastSettledAt[member.Node] = world.Now;
     }
 
     /// <inheritdoc/>
     public override void Closes(MemberComputer member, ClientLink link)
     {
-        if (!link.IsOpenAtMember || !world.Liveness.MustKeepConnections(member) || IsCatchingUp(member))
+        if (!link.IsOpenAtMember)
+            return;
+        var isSettled = IsSettled(member);
+        var mustAwaitLeader = link.HasReply && WasJustSettled(member);
+        if (!isSettled && !mustAwaitLeader)
             return;
         if (HasReason(member) || HasGivenReason(link) || HasSessionLeft(link) || IsAtLimit(member))
             return;
         var what = link.HasReply ? "closes the connection of" : "rejects";
-        Report($"Member {member.Id} has been settled since {world.Liveness.SettledSince(member)}, but {what} {link.Client.Name}.");
+        var state = isSettled
+            ? $"has been settled since {world.Liveness.SettledSince(member)}"
+            : $"was still settled at {_lastSettledAt[member.Node]}";
+        Report($"Member {member.Id} {state}, but {what} {link.Client.Name}.");
     }
+
+    private bool IsSettled(MemberComputer member) => world.Liveness.MustKeepConnections(member) && !IsCatchingUp(member);
+
+    /// <summary>Returns whether a member must still wait for a leader, and has not fallen so far behind as to load a snapshot.</summary>
+    private bool WasJustSettled(MemberComputer member) =>
+        _lastSettledAt[member.Node] is { } at && world.Liveness.MustAwaitLeader(member, at) && !member.Server!.HasReleasedState;
 
     /// <summary>Returns whether a member still lacks an entry from before it was settled. <see cref="Availability"/> bounds that.</summary>
     private bool IsCatchingUp(MemberComputer member) =>

@@ -14,6 +14,18 @@ internal static class Waits
         return waits.Count > ListedMax ? $"{listed}; and {waits.Count - ListedMax} more" : listed;
     }
 
+    /// <summary>
+    /// Appends to a finding which members are under repair, and which membership each counts votes by. It covers all running members,
+    /// because the one that waits is often not the one that withholds its vote.
+    /// </summary>
+    public static string WithVotingState(string finding, World world)
+    {
+        var running = Array.FindAll(world.Members, static member => member is { IsListening: true, IsReading: false });
+        var repairs = running.Where(static member => !member.Server!.Raft.IsIntact).Select(RepairText);
+        var memberships = running.GroupBy(static member => member.Server!.Membership.ToString(), static member => member.Id);
+        return string.Join(' ', repairs.Concat(memberships.Select(MembershipText)).Prepend(finding));
+    }
+
     /// <summary>Returns what keeps a member from having the leader's state, or null if it has it.</summary>
     public static Wait? Of(MemberComputer member, World world) =>
         Obstacle(member, world.Leader) is { } obstacle ? new($"{member.Name} {obstacle}", member.ProgressedAt) : null;
@@ -38,6 +50,19 @@ internal static class Waits
     }
 
     public static Wait Of(Operation open) => new($"{open} waits for its reply", open.Called);
+
+    private static string RepairText(MemberComputer member)
+    {
+        var end = member.Server!.LogEnd;
+        var target = member.Server.Raft.VotingPosition.Index;
+        return target > end
+            ? $"Member {member.Id} is under repair, and lacks entries {end.Next} to {target}."
+            : $"Member {member.Id} is under repair.";
+    }
+
+    private static string MembershipText(IGrouping<string, ServerId> members) => members.Count() == 1
+        ? $"Member {members.First()} counts votes by the membership [{members.Key}]."
+        : $"Members {string.Join(", ", members)} count votes by the membership [{members.Key}].";
 
     private static string? Obstacle(MemberComputer member, MemberComputer? leader)
     {

@@ -127,6 +127,31 @@ public class WorldCheckerTests
         Assert.Contains("member 3 is down", RestFinding(Small(), world => world.Members[2].GiveUp()), StringComparison.Ordinal);
 
     [Fact]
+    public void A_liveness_report_names_the_membership_of_each_running_member() => Assert.EndsWith(
+        "is down. Members 1, 2 count votes by the membership [1 2 3].",
+        RestFinding(Small(), world => world.Members[2].GiveUp()), StringComparison.Ordinal);
+
+    [Fact]
+    public void A_liveness_report_names_a_member_under_repair()
+    {
+        var world = new World(ScenarioText.Parse("""
+            members 3
+            client 1 workload=writer think=20ms
+            storm 6s
+            calm 10s core=1,2
+            at 3s cut 3 | others for 4s
+            at 4s rot 3 journal end
+            at 4.1s kill 3 for 1ms
+            """), checkers: []);
+        Course(world, () =>
+        {
+            world.RunUntil(After(TimeSpan.FromSeconds(6)));
+            var report = Waits.WithVotingState("Stuck.", world);
+            Assert.StartsWith("Stuck. Member 3 is under repair, and lacks entries", report, StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
     public void A_client_without_answers_is_found() => Assert.Contains("client 1 waits", RestFinding(Small(clients: 1), world =>
     {
         for (var member = 0; member < 3; member++)
