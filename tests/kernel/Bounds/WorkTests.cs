@@ -118,6 +118,18 @@ public class WorkTests
         world.CheckInvariants();
     }
 
+    [Fact]
+    public void Data_that_is_copied_into_a_snapshot_counts_as_work()
+    {
+        const int Length = 100_000;
+        var world = SoloWorld.Serving();
+        world.Client().Create("/large", new('x', Length)).Call();
+        var before = world.Server.Machine.Work;
+        world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        Assert.InRange(world.Server.Machine.Work - before, Length, 2 * Length);
+    }
+
     private static (SoloWorld SoloWorld, WorldClient Client, string Path) WithDeepPath(Settings settings, Limits limits)
     {
         var world = SoloWorld.Serving(settings, limits);

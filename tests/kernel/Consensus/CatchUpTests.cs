@@ -183,6 +183,19 @@ public class CatchUpTests
         Assert.True(world.Leader.Raft.IsEstablishedLeader);
     }
 
+    [Fact]
+    public void A_delayed_snapshot_that_is_older_than_the_installed_one_is_declined()
+    {
+        var world = new RaftWorld(3);
+        var leader = world.Elect(1);
+        world.Isolate(3);
+        var older = leader.TakeSnapshot();
+        leader.Propose("a");
+        world.Settle();
+        Assert.True(world[3].Install(leader.TakeSnapshot()));
+        Assert.False(world[3].Install(older));
+    }
+
     /// <summary>Creates a world in which member 3 is 400 entries behind and has just reconnected.</summary>
     private static RaftWorld Behind(out RaftMember leader, ulong journalFrom = 1)
     {

@@ -356,6 +356,63 @@ public class CorruptLogTests
         Assert.InRange(leader.PeerStates.Count(state => state.Peer.Value == 2), 2, 8);   // a few times
     }
 
+    [Fact]
+    public void A_bare_majority_under_a_new_leader_stops_a_follower_that_differs()
+    {
+        var world = new RaftWorld(3);
+        world.Elect(1).Propose("a");
+        world.Run(world.Settings.HeartbeatInterval);
+        Falsify(world[3].Saved);
+        world.AllowsFalsifiedDisk = true;
+        world.Start(3);
+        world.Start(1);   // forgets that member 3 has acknowledged the entry
+        world.StartElection(1);
+        world.Run(world.Settings.HeartbeatInterval * 3);
+        Assert.Contains("differs from the majority", world[3].Raft.Failure, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Contradictions_that_a_leader_cannot_verify_do_not_stop_it()
+    {
+        var world = new RaftWorld(3);
+        var leader = world.Elect(1);
+        var unknown = leader.Raft.Log.LastPosition with { Index = leader.Raft.Log.Last.Next };
+        var body = new byte[AppendResponse.Bytes];
+        new AppendResponse { Flags = ResponseFlags.Contradicts, Hint = unknown }.Write(body);
+        foreach (var follower in (ServerId[])[new(2), new(3)])
+            leader.Receive(follower, RaftWorld.Frame(PeerKind.AppendResponse, follower, leader.Raft.Term, body));
+        Assert.Null(leader.Raft.Failure);
+    }
+
+    [Fact]
+    public void A_member_with_an_unknown_repair_target_is_not_synced_even_with_all_entries()
+    {
+        var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
+        var leader = world[1];
+        leader.Step(() => leader.Raft.Linked(world[3].Id, up: true, leader.Now));
+        world.Cut(1, 2);   // no quorum can confirm the repair
+        world.Start(3, disk, repairTarget: RepairTarget.Unknown);
+        world.Run(world.Settings.HeartbeatInterval * 3);
+        Assert.Equal(leader.LogText(), world[3].LogText());
+        Assert.False(leader.Raft.IsSynced(world[3].Id, world[3].DiskId));
+        world.Heal();
+        world.Run(world.Settings.HeartbeatInterval * 3);
+        Assert.True(leader.Raft.IsSynced(world[3].Id, world[3].DiskId));
+    }
+
+    [Fact]
+    public void A_response_to_a_round_does_not_count_for_another_disk_of_that_member()
+    {
+        var world = new RaftWorld(3);
+        var leader = world.Elect(1);
+        var round = 0UL;
+        leader.Step(() => round = leader.Raft.RequestReadIndex());
+        world.Run(world.Settings.HeartbeatInterval);
+        var member = RaftWorld.NewMember(2);
+        Assert.True(leader.Raft.HasResponded(member, round));
+        Assert.False(leader.Raft.HasResponded(member with { DiskId = member.DiskId + 100 }, round));
+    }
+
     /// <summary>Creates three members with three committed entries. The disk of one of them has kept only the first entries.</summary>
     private static (RaftWorld World, LogPosition Mark) Corrupt(int member, int keep, out SavedDisk disk)
     {

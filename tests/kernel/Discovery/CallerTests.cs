@@ -239,6 +239,15 @@ public sealed class CallerTests
             }
         });
 
+    [Fact]
+    public void Instances_that_are_not_ready_do_not_raise_the_ejection_limit_of_ready_ones()
+    {
+        List([Instance('a'), Instance('b'), .. "cd".Select(static name => Instance(name) with { Status = ServiceStatus.NotReady })]);
+        foreach (var name in "aaabbb")
+            Call(name, CallOutcome.Failed);
+        Assert.Equal("b", Called());
+    }
+
     private static Listing<char> Instance(char name) => new($"{name}", new(1), [$"{name}"], ServiceStatus.Ready, 1, null, name);
 
     private static char NameOf(Callee<char> callee) => callee.Listing.Value;

@@ -202,6 +202,12 @@ public class ImportedFolderTests
         }
     }
 
+    [Theory]
+    [InlineData("world", true), InlineData("digest", true), InlineData("ip", true), InlineData("x509", true)]
+    [InlineData("sasl", false), InlineData("custom", false)]
+    public void Only_built_in_ACL_schemes_count_as_usable_after_an_import(string scheme, bool isUsable) =>
+        Assert.Equal(isUsable, Schemes.IsInLists(Encoding.UTF8.GetBytes(scheme)));
+
     /// <summary>Runs a recovery. It must find the complete state, no files, or refuse the folder.</summary>
     private static RecordingSink Recover(CrashingDisk disk)
     {

@@ -11,4 +11,13 @@ public class PrimitivesTests
         for (var i = 0; i < 1000; i++)
             Assert.Equal(a.Next(), b.Next());
     }
+
+    [Fact]
+    public void A_byte_queue_that_is_never_empty_reuses_its_buffer()
+    {
+        var queue = new ByteQueue();
+        for (var i = 0; i < 1000; i++)
+            queue.DropTo(queue.Append(new byte[100]));
+        Assert.InRange(queue.Capacity, 200, 1024);
+    }
 }

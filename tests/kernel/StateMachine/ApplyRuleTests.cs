@@ -115,4 +115,14 @@ public class ApplyRuleTests
         Assert.Equal(ErrorCode.Ok, driver.Create(session, 1, "/e1", flags: 1).Error);
         Assert.Equal(ErrorCode.QuotaExceeded, driver.Create(session, 2, "/e2", flags: 1).Error);
     }
+
+    /// <summary>The leader asks before it appends a reconfig, whose membership takes effect even if the write is then skipped.</summary>
+    [Fact]
+    public void A_write_from_a_previous_connection_is_not_the_next_write()
+    {
+        var session = _driver.OpenSession();
+        _driver.MemberProposal(CommandKind.Attach, session, password: default);
+        Assert.False(_driver.Machine.IsNextWrite(new() { Kind = CommandKind.Write, Session = session, Attachment = 1, Sequence = 1 }));
+        Assert.True(_driver.Machine.IsNextWrite(new() { Kind = CommandKind.Write, Session = session, Attachment = 2, Sequence = 1 }));
+    }
 }

@@ -9,6 +9,7 @@ internal sealed class RecordingSink : IRecoverySink
 {
     public List<string> Snapshot { get; } = [];
     public List<(LogIndex Index, Term Term, string Body)> Entries { get; } = [];
+    public List<string> Records { get; } = [];
     public int Lost { get; private set; }
     public LogIndex Commit { get; private set; }
     public ulong TailMax { get; private set; }
@@ -29,6 +30,8 @@ internal sealed class RecordingSink : IRecoverySink
         Lost++;
         Snapshot.Clear();
     }
+
+    public void Record(in JournalEntry entry, ReadOnlySpan<byte> body) => Records.Add(Encoding.UTF8.GetString(body));
 
     public void Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
     {

@@ -77,4 +77,14 @@ public class AclTableTests
         for (var i = 0; i < ids.Count; i++)
             Assert.Equal(ids[i], _table.Intern(AclLists.Read(AclLists.Encode((i, "ip", "1.2.3.4")))));
     }
+
+    [Fact]
+    public void The_index_of_a_long_list_is_released_with_the_list()
+    {
+        var id = _table.Intern(AclLists.Read(AclLists.Encode([.. Enumerable.Range(0, 200).Select(i => (31, "digest", $"user{i}:x"))])));
+        var withoutIndex = _table.RetainedBytes - _table.IndexOf(id).RetainedBytes;
+        _table.Release(id);
+        _table.Sweep();
+        Assert.Equal(withoutIndex, _table.RetainedBytes);
+    }
 }

@@ -126,6 +126,15 @@ public class LinkQualityTests
         Assert.InRange(quality.RoundTrip, TimeSpan.Zero, LinkProbe.Unknown);
     });
 
+    [Fact]
+    public void An_echo_from_the_future_gives_no_sample()
+    {
+        var quality = new LinkQuality();
+        quality.Receive(new() { SentAt = At(0), Echo = Instant.Never }, isBusy: false, At(0));
+        quality.Receive(new() { SentAt = At(500), Echo = At(501), EchoAge = TimeSpan.Zero }, isBusy: false, At(500));
+        Assert.Equal(LinkProbe.Unknown, quality.Smoothed);
+    }
+
     private static Instant At(int milliseconds) => new(TimeSpan.TicksPerHour + milliseconds * TimeSpan.TicksPerMillisecond);
 
     private sealed class Link

@@ -317,6 +317,13 @@ public class FourLetterWordsTests
         Assert.Equal(text, Encoding.UTF8.GetString(arena.Written));
     }
 
+    [Fact]
+    public void Isro_reports_read_only_mode()
+    {
+        _view.IsReadOnly = true;
+        Assert.Equal("ro", Answer("isro"));
+    }
+
     private string Answer(string word) => Answer(Encoding.ASCII.GetBytes(word));
 
     private string Answer(ReadOnlySpan<byte> word)

@@ -36,4 +36,21 @@ public class AuditTrailTests
         _world.Wait(5);
         Assert.Equal(["Create '/e' Ok", "CloseSession '' Ok", "Delete '/e' Ok"], _world.Audit);
     }
+
+    [Fact]
+    public void A_multi_has_a_line_for_each_write_or_for_the_operation_that_failed()
+    {
+        var client = _world.Client();
+        client.Multi(MultiOperations.Create("/a"), MultiOperations.Check("/a"), MultiOperations.Set("/a", "x")).Call();
+        client.Multi(MultiOperations.Create("/b"), MultiOperations.Delete("/none"), MultiOperations.Delete("/a")).Call();
+        Assert.Equal(["Create '/a' Ok", "SetData '/a' Ok", "Delete '/none' NoNode"], _world.Audit);
+    }
+
+    [Fact]
+    public void The_body_of_a_rejected_request_of_unknown_type_is_not_logged_as_a_path()
+    {
+        var world = new SoloWorld(new() { RequiredSchemes = ["digest"] }) { Audit = [] }.Start();
+        world.Client().Request("unknown", (OpCode)108, static w => RequestFrames.Text(w, "/secret")).SendAll();
+        Assert.Equal(["108 '' SessionClosedRequireSaslAuth"], world.Audit);
+    }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Frontend;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Frontend;
 
@@ -50,6 +51,32 @@ public class ConnectionsTests
             _connections.Closed(connection.Id);
         Assert.InRange(_watches.Count, Many / 2, Many - 1);
         Assert.Equal(0, _connections.Count);
+    }
+
+    [Fact]
+    public void An_idle_server_removes_all_watches_of_a_closed_connection()
+    {
+        var world = SoloWorld.Serving();
+        var client = world.Client();
+        for (var i = 0; i < 2 * Many; i++)
+            client.Exists($"/{i}", watch: true);
+        client.SendAll();
+        Assert.Equal(2 * Many, world.Server.Admin.WatchCount);
+        world.Close(client);
+        Assert.Equal(0, world.Server.Admin.WatchCount);
+    }
+
+    [Fact]
+    public void Watch_memory_is_released_after_many_connections_watched_one_path()
+    {
+        for (var slot = 0; slot < Many; slot++)
+            _watches.Set(slot, "/shared"u8, WatchKinds.Data);
+        var peak = _watches.RetainedBytes;
+        for (var slot = 1; slot < Many; slot++)
+            _watches.RemoveAll(slot, int.MaxValue);
+        while (_watches.CanShrink)
+            _watches.Shrink();
+        Assert.InRange(_watches.RetainedBytes, 0, peak / 2);
     }
 
     private Connection Open(ulong id) => _connections.Open(new(id), [], Instant.Never)!;

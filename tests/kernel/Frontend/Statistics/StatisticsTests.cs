@@ -98,6 +98,41 @@ public class StatisticsTests
         AssertBytes(world);
     }
 
+    [Fact]
+    public void Connections_that_the_host_rejects_are_counted()
+    {
+        var world = SoloWorld.Serving();
+        world.Batch(() => world.Deliver(InputKind.ClientsRefused, 3, []));
+        Assert.Equal(3, world.Server.Admin.Statistics.ConnectionsRejected);
+    }
+
+    [Fact]
+    public void A_connection_without_a_handshake_is_counted_when_it_times_out()
+    {
+        var world = SoloWorld.Serving();
+        var silent = world.Open();
+        world.Wait(world.Settings.HandshakeTimeout);
+        silent.ExpectClose();
+        Assert.Equal(1, world.Server.Admin.Statistics.HandshakesExpired);
+    }
+
+    [Fact]
+    public void The_size_of_a_read_reply_is_recorded()
+    {
+        const int DataBytes = 100, StatBytes = 68;
+        var world = SoloWorld.Serving();
+        world.Client().Create("/a", new('x', DataBytes)).Get("/a").SendAll();
+        Assert.Equal(sizeof(int) + DataBytes + StatBytes, world.Server.Admin.Statistics.ResponseSize.Last);
+    }
+
+    [Fact]
+    public void Uptime_counts_from_the_start_of_the_server()
+    {
+        var world = SoloWorld.Serving();
+        world.Wait(5);
+        Assert.Equal(TimeSpan.FromSeconds(5), world.Server.Admin.Uptime);
+    }
+
     private static void AssertBytes(SoloWorld world)
     {
         var (snapshots, journal) = world.Server.Admin.DiskBytes;

@@ -109,6 +109,19 @@ public class LeaderlessTests
         trio.Until(() => late.IsConnected);
     }
 
+    [Fact]
+    public void A_member_without_a_leader_warns_once_however_many_clients_it_rejects()
+    {
+        var log = new List<string>();
+        var world = new ServerWorld(3, 0, new(), new(), (_, text) => log.Add(text), static _ => { });
+        world.Elect(1);
+        world.Isolate(3);
+        world.Run(3 * Bound);
+        _ = new ServerClient("late", world[3], static _ => { }, null, isOperator: false);
+        world.Run(2 * Moment);
+        Assert.Single(log, static line => line.Contains("closing all client connections", StringComparison.Ordinal));
+    }
+
     private static string Word(MemoryConnection connection, string word)
     {
         connection.Send(Encoding.ASCII.GetBytes(word));

@@ -81,6 +81,24 @@ public class RolloverTests
         silent.ExpectClose();
     }
 
+    [Fact]
+    public void A_single_server_keeps_serving_while_it_begins_a_new_term()
+    {
+        var world = SoloWorld.Serving(limits: Tiny);
+        var client = world.Client();
+        var firstTerm = world.Server.Term;
+        world.SlowDisk = true;
+        for (var i = 0; i < Tiny.ZxidCounter; i++)
+            client.Create($"/{i}");
+        client.SendAll();
+        while (world.Disk.Waiting > 0)
+        {
+            world.Finish(requests: 1);
+            Assert.Equal(ServerState.Serving, world.Server.State);
+        }
+        Assert.True(world.Server.Term > firstTerm);
+    }
+
     /// <summary>Returns the kinds of the replies, pongs first, because their order is not defined.</summary>
     private static IEnumerable<string> Verbs(string[] received) =>
         received.Select(line => line.Split(' ')[0]).OrderByDescending(verb => verb == "pong");

@@ -210,6 +210,27 @@ public class SnapshotInstallTests
         ExpectCatchUp(world);
     }
 
+    [Fact]
+    public void A_leader_with_a_corrupt_snapshot_writes_a_new_one_for_a_follower()
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
+        var world = new ServerWorld(3, 0, settings, new() { LogRingEntries = 16 }, static (_, _) => { }, static _ => { });
+        var leader = world[1];
+        world.Elect(1);
+        world.Connect("writer", 1);
+        world.End(3, keeps: null);
+        Write(world, 100);
+        leader.Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        world.Run(settings.ElectionTimeout);
+        var corrupt = leader.Disk.Files.Single(static file => file.Kind == DiskFileKind.Snapshot);
+        leader.Disk.Flip(corrupt.Kind, corrupt.Number, sector: 0);
+
+        world.Restart(3);
+        world.Run(4 * settings.ElectionTimeout);
+        Assert.DoesNotContain(corrupt, leader.Disk.Files);
+        Assert.Equal(leader.Server.Machine.Digest, world[3].Server.Machine.Digest);
+    }
+
     /// <summary>Returns an ensemble with 150 kB of data, whose member 3 has a client and a slow disk, and receives a snapshot.</summary>
     private static ServerWorld WithFollowerBehind(int stateBytes, List<string>? told = null, bool readOnlyMode = false)
     {

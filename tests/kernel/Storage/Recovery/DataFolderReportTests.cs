@@ -65,4 +65,12 @@ public class DataFolderReportTests
         Assert.Equal(BlockCondition.Corrupt, DataFolderReport.Chunk(1, chunks[1].Offset, file.AsSpan((int)chunks[1].Offset)).Condition);
         Assert.Equal(BlockCondition.Blank, DataFolderReport.Chunk(1, 0, []).Condition);
     }
+
+    [Fact]
+    public void The_records_of_a_segment_that_an_installed_snapshot_replaced_are_superseded()
+    {
+        var segment = DataFolderReport.Segment(1, StorageHarness.DiskId, Filled().Disk[DiskFileKind.Journal, 1]);
+        var classifier = new JournalClassifier([segment], firstSegment: 2, namedSegment: 1, last: new(10), tornTail: null);
+        Assert.Equal(Enumerable.Repeat(RecordStatus.Superseded, 3), classifier.ClassifyRecords(segment));
+    }
 }

@@ -399,6 +399,39 @@ public class RecoveryTests
         Assert.Equal(new(2), folder.Restarted().Recovery.Folder!.Commit);
     }
 
+    [Theory]
+    [InlineData(0, 0), InlineData(1, 8)]
+    public void The_repair_of_either_superblock_slot_is_logged(int slot, int sector)
+    {
+        var folder = StorageHarness.Founded().FlushEach(1, "a");
+        folder.Disk.Flip(DiskFileKind.Superblock, 0, sector);
+        Assert.Equal([RecoveryText.SlotRepaired(slot)], folder.Restarted().Recovery.Folder!.Notes);
+    }
+
+    [Fact]
+    public void A_lost_snapshot_does_not_make_the_trimmed_journal_look_corrupt()
+    {
+        var folder = StorageHarness.Founded(SegmentHeader.RecordsAt + OneRecord).FlushEach(1, "a", "b", "c");
+        var snapshot = folder.TakeSnapshot(1, "abc");
+        folder.FlushEach(1, "d").Disk.Flip(DiskFileKind.Snapshot, snapshot.Number, 0);
+        var next = new StorageHarness(folder.Disk) { IsAlone = false };
+        Assert.Equal(RecoveryResult.Corrupt, next.Recover());
+        Assert.Null(next.Recovery.Corruption);
+    }
+
+    /// <summary>A server looks for the newest membership in these records.</summary>
+    [Fact]
+    public void The_records_reported_after_a_corrupt_one_do_not_include_truncated_entries()
+    {
+        var folder = StorageHarness.Founded().FlushEach(1, "a", "b");
+        var kept = folder.Last;
+        folder.FlushEach(1, "cut").TruncateAfter(kept).FlushEach(2, "c");
+        folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
+        var next = new StorageHarness(folder.Disk) { IsAlone = false };
+        Assert.Equal(RecoveryResult.Corrupt, next.Recover());
+        Assert.Equal(["a", "c"], next.Sink.Records);
+    }
+
     /// <summary>Creates entries a to d in segments 1 to 4, and snapshots after a and after b.</summary>
     private static StorageHarness WithTwoSnapshots()
     {
