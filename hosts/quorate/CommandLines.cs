@@ -29,15 +29,19 @@ internal static class CommandLines
     /// <summary>Runs a command, and returns its exit code.</summary>
     public static async Task<int> Run(ParseResult parsed)
     {
-        // Do not print the help after an error: it would hide the line with the error.
         if (parsed.Action is ParseErrorAction mistake && parsed.Tokens.Count > 0)
+        {
+            // The help would hide the error. The parser's suggestions go to standard output, and are made even for paths.
             mistake.ShowHelp = false;
-        // The parser would suggest the very option that it has refused.
+            mistake.ShowTypoCorrections = false;
+        }
         var verb = parsed.CommandResult.Command;
         if (parsed.Action is ParseErrorAction
             && parsed.UnmatchedTokens.FirstOrDefault(token => verb.Options.Any(it => it.Name == token.Split('=')[0])) is { } early
             && parsed.Tokens.TakeWhile(it => it.Value != early).All(it => it.Value != verb.Name))
             return Fail($"{early.Split('=')[0]} is an option for {verb.Name}. Put it after the command name.", FailureOf(parsed, Refused));
+        if (parsed.Action is ParseErrorAction && UnknownWords.Describe(parsed) is { } unknown)
+            return Fail(unknown, FailureOf(parsed, Refused));
         try
         {
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))

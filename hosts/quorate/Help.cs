@@ -39,7 +39,7 @@ internal sealed class Help(VerbGroup[] groups, VerbGroup znodes, HelpAction deta
         Command verb = root;
         foreach (var word in words)
             verb = verb.Subcommands.FirstOrDefault(it => it.Name == word)
-                ?? throw new StartRefusedException($"Unknown command: {string.Join(' ', words)}. See: quorate help");
+                ?? throw new StartRefusedException(UnknownWords.DescribeCommand(verb, word));
         return root.Parse([.. words, "--help"], CommandLines.Literal).Invoke();
     }
 

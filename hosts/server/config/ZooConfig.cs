@@ -442,13 +442,7 @@ public sealed class ZooConfig
         var keys = ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names).Concat(numberedKeys).Append(providerKey);
         return keys.FirstOrDefault(key => Same(key, bare) || Same(JvmOptions.Prefix + key, bare) || Same(key, Bare(OwnPrefix) + bare));
 
-        bool Same(string key, string given) => allowsTypo ? IsTypo(Bare(key), given) : Bare(key) == given;
-
-        // A character too many, too few, wrong or misplaced. The cost is quadratic, and the number in a key can have any length.
-        static bool IsTypo(string key, string given) =>
-            key.Length < 100 && Math.Abs(key.Length - given.Length) <= 1 && Cut(key).Intersect(Cut(given)).Any();
-
-        static IEnumerable<string> Cut(string text) => text.Select((_, index) => text.Remove(index, 1)).Append(text);
+        bool Same(string key, string given) => allowsTypo ? Spelling.IsTypo(Bare(key), given) : Bare(key) == given;
     }
 
     private void Apply(ConfigValue value, string dataDir)

@@ -46,6 +46,21 @@ public sealed class CommandTests : IDisposable
         Assert.Contains("Unknown command: nonsense", errors, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("rm /a", "quorate: Unknown command: rm. See: quorate help")]
+    [InlineData("rm get", "quorate: Unknown command: rm. See: quorate help")]
+    [InlineData("stop", "quorate: Unknown command: stop. See: quorate help")]
+    [InlineData("df", "quorate: Unknown command: df. See: quorate help")]
+    [InlineData("stauts --json", "quorate: Unknown command: stauts. Did you mean status? See: quorate help")]
+    [InlineData("upgrade comit", "quorate: Unknown command: upgrade comit. Did you mean upgrade commit? See: quorate help upgrade")]
+    [InlineData("get /a --jsn", "quorate: Unknown option: --jsn. Did you mean --json?")]
+    [InlineData("get /a /b", "Unrecognized command or argument '/b'.")]
+    public async Task An_unknown_word_gets_one_error_and_only_a_likely_suggestion(string line, string error)
+    {
+        var (code, output, errors) = await Run(line.Split(' '));
+        Assert.Equal((1, "", error), (code, output, errors.TrimEnd()));
+    }
+
     /// <summary>The second server finds the usual port of the console taken, by the first one or by another program.</summary>
     [Fact]
     public async Task Servers_without_a_configuration_file_each_open_a_web_console_on_loopback()

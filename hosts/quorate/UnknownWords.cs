@@ -1,0 +1,43 @@
+namespace Quorate.Cli;
+
+/// <summary>The error messages for unknown commands and misspelled options.</summary>
+internal static class UnknownWords
+{
+    /// <summary>A shorter word is one typo away from too many names.</summary>
+    private const int SuggestedLengthMin = 3;
+
+    /// <summary>Describes the first word that the parser did not match. Returns null if the parser's own message is enough.</summary>
+    public static string? Describe(ParseResult parsed)
+    {
+        if (parsed.UnmatchedTokens is not [var word, ..])
+            return null;
+        // The parser skips an unknown word, so its own result can be a command that comes after this word.
+        var command = parsed.RootCommandResult.Command;
+        foreach (var token in parsed.Tokens.TakeWhile(token => token.Value != word))
+            command = command.Subcommands.FirstOrDefault(verb => verb.Name == token.Value) ?? command;
+        if (word.StartsWith('-'))
+            return DescribeOption(command, word.Split('=')[0]);
+        var isUnknownCommand = command.Subcommands.Count > 0 && command.Subcommands.All(verb => verb.Name != word);
+        return isUnknownCommand ? DescribeCommand(command, word) : null;
+    }
+
+    public static string DescribeCommand(Command parent, string word)
+    {
+        var prefix = parent is RootCommand ? "" : $"{parent.Name} ";
+        var suggestion = FindLikely(parent.Subcommands, word) is { } name ? $" Did you mean {prefix}{name}?" : "";
+        return $"Unknown command: {prefix}{word}.{suggestion} See: quorate help {prefix}".TrimEnd();
+    }
+
+    private static string? DescribeOption(Command command, string word) =>
+        FindLikely(command.Options, word) is { } name ? $"Unknown option: {word}. Did you mean {name}?" : null;
+
+    private static string? FindLikely(IEnumerable<Symbol> symbols, string word)
+    {
+        if (word.Length < SuggestedLengthMin)
+            return null;
+        var lower = word.ToLowerInvariant();
+        // A different first letter usually makes a different word: stop does not mean top.
+        return symbols.Where(symbol => !symbol.Hidden && symbol.Name != word).Select(static symbol => symbol.Name)
+            .FirstOrDefault(name => name[0] == lower[0] && Spelling.IsTypo(name, lower));
+    }
+}
