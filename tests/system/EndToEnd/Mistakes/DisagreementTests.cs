@@ -489,6 +489,14 @@ public sealed class DisagreementTests : IAsyncDisposable
         Assert.Contains(line.Split('=')[0], problem.ExpectedWhileChanging);
     }
 
+    [Fact]
+    public void The_console_guide_exempts_its_own_settings_during_the_rolling_restart()
+    {
+        var guide = Repository.Documents.MarkdownFile.Of("hosts/docs/operating/console.md");
+        var problem = Assert.Single(SettingRules.Differences([Member(1, ""), Member(2, guide.Blocks("properties").Single())]));
+        Assert.Contains($"until quorate status --changing {problem.ExpectedWhileChanging[0]};", guide.Text, StringComparison.Ordinal);
+    }
+
     private MemberStatus Member(int id, string lines, params Reloadable[] files)
     {
         var options = new ZooConfig().AddFile(_operator[id].Files.Write("zoo.cfg", $"""
