@@ -40,10 +40,11 @@ function showMachine({ world, moves, splitOff, guide }, machine, isSpare) {
     ? `<b class="badge">${icon(activity === 'Leading' ? 'crown' : kind)}</b>`
     : badge(world, node);
   card.className = `machine ${activity}${nodesOf(guide.proposal ?? '').includes(node) ? ' proposed' : ''}`;
-  card.ariaLabel = [nameOf(world, node), activityOf(machine), ...faults].join(', ');
-  fill(card, `<span class="faults">${faults.map(fault => `<em>${fault}</em>`).join('')}</span>${face}
+  fill(card, `${face}
     <span class="title"><strong>${nameOf(world, node)}</strong><span class="activity">${activityOf(machine)}</span></span>
-    <span class="details">${details(world, machine)}</span>`);
+    <span class="faults">${faults.map(fault => `<em>${fault}</em>`).join('')}</span>
+    <span class="details" aria-hidden="true">${details(world, machine)}</span>`);
+  card.firstElementChild.ariaHidden = true;   // the badge repeats the end of the name
   if (card !== document.activeElement)   // a screen reader would announce each tenth of a second
     card.ariaDescription = card.lastElementChild.textContent;
 }

@@ -85,7 +85,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     public async Task Time_runs_backward_and_a_link_repeats_what_was_then_done_differently()
     {
         await Navigate("#services/0.2:kill-3@0.3");
-        Assert.Contains("Instance A, off, killed", await Names());
+        Assert.Contains("Instance A off killed", await Names());
         await Use("#reverse");
         await _browser.Until("document.body.dataset.direction === '0'", Cancel);
         Assert.Equal("0.0 s", await Text("#clock"));
@@ -187,7 +187,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
                     const box = badge.getBoundingClientRect();
                     return `rgb(${pixel(box.x + 2, box.y + box.height / 2).join(', ')})` !== getComputedStyle(badge).backgroundColor;
                 });
-                return [pixel(1, 1)[0] < 128 ? 'dark' : 'light', ...unseen.map(badge => badge.parentElement.ariaLabel)];
+                return [pixel(1, 1)[0] < 128 ? 'dark' : 'light', ...unseen.map(badge => badge.parentElement.id)];
             })
             """, Cancel));
     }
