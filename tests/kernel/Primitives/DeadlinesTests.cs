@@ -9,6 +9,15 @@ public class DeadlinesTests
     private const int Owners = 12;
 
     [Fact]
+    public void The_earliest_deadline_is_the_minimum_of_all_timers() => Gen.Long[0, 1000].Array[1, 50].Sample(times =>
+    {
+        var deadlines = new Deadlines();
+        foreach (var (owner, time) in times.Index())
+            deadlines.Set(owner, new Instant(time));
+        Assert.Equal(new Instant(times.Min()), deadlines.Earliest);
+    });
+
+    [Fact]
     public void Timers_fire_in_the_order_of_instant_and_owner()
     {
         var operation = Gen.Select(Gen.Int[0, 9], Gen.Int[0, Owners - 1], Gen.Long[0, 20]);

@@ -82,10 +82,12 @@ public sealed partial class SnippetTests
     private static IEnumerable<string> Promised(string code) =>
         PrintedLine().Matches(code).Select(static line => line.Groups[1].Value.Trim());
 
-    /// <summary>Checks that a snippet has only lines of the sample file that its first line names, in the same order.</summary>
+    /// <summary>Checks that a snippet has only lines of the sample or test file that its first line names, in the same order.</summary>
     private static string? DifferenceFromSample(string snippet)
     {
-        var file = Path.Combine(DotnetCommand.Root, "hosts", "samples", SampleFile().Match(snippet).Groups[1].Value);
+        var name = SampleFile().Match(snippet).Groups[1].Value;
+        var isTest = name.StartsWith("tests/", StringComparison.Ordinal);
+        var file = Path.Combine(DotnetCommand.Root, isTest ? "" : "hosts/samples", name);
         var (lines, next) = (File.ReadAllLines(file), 0);
         foreach (var line in snippet.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Skip(1))
             if ((next = Array.IndexOf(lines, line, next) + 1) == 0)
