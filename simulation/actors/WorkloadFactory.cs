@@ -36,7 +36,7 @@ internal static class WorkloadFactory
             MonitoringClient.Name => new MonitoringClient(plan, ports),
             Intruder.Name => new Intruder(plan, ports, world.HistoryCheckers.Expiry),
             Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), world.Checkers, callee => Call(world, plan.Number, callee)),
-            NaiveJob.Name => new NaiveJob(plan, ports, SettingsOf(plan, world), world.LockHistory.Unprotected),
+            NaiveJob.Name => new NaiveJob(plan, ports, SettingsOf(plan, world), world.LockHistory),
             Writer.Name => new Writer(plan, ports, SettingsOf(plan, world), progress),
             Evictor.Name => new Evictor(plan, ports, world.LockHistory, SettingsOf(plan, world)),
             TimeoutNegotiator.Name => new TimeoutNegotiator(plan, ports),

@@ -92,7 +92,7 @@ internal sealed class Expectations(World world) : Checker
         CountHistory(world.HistoryCheckers.History);
         Count(RunEvent.Turns, world.LockHistory.Acquisitions);
         Count(RunEvent.Fenced, world.LockHistory.Fenced);
-        Count(RunEvent.Overlaps, world.LockHistory.Exclusion.Overlaps);
+        Count(RunEvent.Overlaps, world.LockHistory.Exclusion.Overlaps + world.LockHistory.NaiveLeaders.Overlaps);
         Count(RunEvent.Acts, world.LockHistory.Acts);
         Count(RunEvent.Refusals, world.LockHistory.Refusals);
         Count(RunEvent.GuardedWrites, world.HistoryCheckers.Guarded.Done);

@@ -101,10 +101,14 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
             _locks.Add(new(node, Now, held));
     }
 
-    public void Ended(HeldLock held)
+    /// <summary>Records the end of a lease. The reason is null if the holder's process has exited.</summary>
+    public void Ended(HeldLock held, LeaseEndReason? reason)
     {
-        if (_locks.FindLast(span => span.Lock == held) is { } ended)
-            (ended.Ended, ended.Fence) = (Now, held.Fence());
+        if (_locks.FindLast(span => span.Lock == held) is not { } ended)
+            return;
+        ended.Ended = Now;
+        ended.Reason = reason;
+        ended.Fence = held.Fence();
     }
 
     public void FaultBegan(int number, Fault fault, IReadOnlyList<int> targets, IReadOnlyList<(int From, int To)> directions)

@@ -44,6 +44,9 @@ internal sealed record LockSpan(int Node, TrueTime Begun, HeldLock Lock)
     /// <summary>When the holder released the lock or learnt that it was lost, or <see cref="TrueTime.Never"/>.</summary>
     public TrueTime Ended { get; set; } = TrueTime.Never;
 
+    /// <summary>Why the lease ended, or null if it has not ended or the holder's process has exited.</summary>
+    public LeaseEndReason? Reason { get; set; }
+
     /// <summary>The fence of the holder at the end.</summary>
     public TrueTime Fence { get; set; } = TrueTime.Never;
 }

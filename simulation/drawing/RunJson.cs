@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Drawing;
 /// <remarks>
 /// The JSON consists of arrays of numbers. Texts are indexes into a list, since most of them occur often. Times are in microseconds.
 /// </remarks>
-internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string command)
+internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string command, LockTakeover? takeover)
 {
     private const int OperationsMax = 12_000;
     private const int CharactersMax = 400;
@@ -52,7 +52,8 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
         Rows(json, "tenures", diagramData.Locks, (json, held) => Numbers(
             json, held.Node, Micros(held.Begun), Micros(held.Ended),
             Micros(held.Ended == TrueTime.Never ? held.Lock.Fence() : held.Fence),
-            Word(held.Lock.Queue), Word(held.Lock.Token.ToString())));
+            Word(held.Lock.Queue), Word(held.Lock.Token.ToString()), Word(held.Reason?.ToString() ?? "Exited"),
+            held.Lock.Queue == NaiveJob.Path ? 1 : 0));
         WriteHistory(json);
     }
 
@@ -66,6 +67,15 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
         json.WriteNumber("end", Micros(diagramData.Now));
         json.WriteNumber("from", Micros(diagramData.Window.From));
         json.WriteNumber("to", Micros(diagramData.Window.To));
+        json.WriteNumber("leaseOverlaps", outcome.LeaseOverlaps);
+        json.WriteNumber("naiveOverlaps", outcome.NaiveOverlaps);
+        if (takeover is not null)
+        {
+            json.WriteStartObject("takeover");
+            json.WriteNumber("since", Micros(takeover.Since));
+            json.WriteNumber("at", Micros(takeover.At));
+            json.WriteEndObject();
+        }
         if (outcome.Violation is not { } violation)
             return;
         json.WriteStartObject("violation");

@@ -6,11 +6,11 @@ namespace Quorate.Simulation.Drawing;
 /// </summary>
 /// <remarks>
 /// The scenario runs again with a <see cref="DiagramData"/>. After a violation, the diagram shows the messages before it, or those
-/// around the beginning of the wait that it goes back to. Otherwise it begins at the first fault or at a given time.
+/// around the beginning of the wait that it goes back to. Otherwise it opens at a given time, the first takeover or the first fault.
 /// </remarks>
 internal static class SpaceTimeDiagram
 {
-    /// <summary>How long before the first fault the diagram begins.</summary>
+    /// <summary>How long before the first fault or takeover the diagram begins.</summary>
     private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long before the beginning of a wait it begins.</summary>
@@ -31,7 +31,15 @@ internal static class SpaceTimeDiagram
     {
         var diagramData = new DiagramData(Begin(scenario, violation, from), isNewest: violation is { Wait: null } && from is null);
         var outcome = run(diagramData);
-        return (Page(new RunJson(diagramData, outcome, command)), outcome);
+        var takeover = violation is null && from is null ? LockTakeover.FirstOf(diagramData) : null;
+        if (takeover is not null && (takeover.At < diagramData.Window.From || takeover.At > diagramData.Window.To))
+        {
+            // A page holds only some of a busy run's messages, and the time of the takeover was unknown until now.
+            takeover = takeover with { Since = TrueTime.Later(TrueTime.Start, takeover.At + -LeadIn) };
+            diagramData = new(takeover.Since, isNewest: false);
+            outcome = run(diagramData);
+        }
+        return (Page(new RunJson(diagramData, outcome, command, takeover)), outcome);
     }
 
     /// <summary>Returns a page that draws a run.</summary>

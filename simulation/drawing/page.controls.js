@@ -47,20 +47,27 @@ function makeLegend() {
     if (key !== null)
       shown[key] = key !== 'heartbeats' && key !== 'writes';
     const count = key !== null && key in counts ? `<small>${counts[key].toLocaleString('en')}</small>` : '';
-    out += `<label class="${key === null ? 'fixed' : shown[key] ? '' : 'hidden'}">${key === null ? '' : `<input type="checkbox" data-kind="${key}" ${shown[key] ? 'checked' : ''}>`}<svg>${sample}</svg>${text}${count}</label>`;
+    const content = `<svg aria-hidden="true">${sample}</svg>${text}${count}`;
+    out += key === null
+      ? `<div>${content}</div>`
+      : `<label><input type="checkbox" data-kind="${key}" ${shown[key] ? 'checked' : ''}>${content}</label>`;
   }
   $('legend').innerHTML = out;
   $('legend').addEventListener('change', change => {
     shown[change.target.dataset.kind] = change.target.checked;
-    change.target.parentElement.classList.toggle('hidden', !change.target.checked);
     refresh();
   });
 }
 
-// The initial view: readable, at the violation or the last progress before it, or at the first fault.
+// The initial view: at the violation or the last progress before it, at the first takeover, or at the first message after a fault.
 function firstView() {
-  const focus = verdict ? verdict.since : blows.length > 0 ? blows[0].from : Math.max(0, run.from);
-  const near = flights.filter(f => f.layer !== 2).map(f => f.sent).filter(t => verdict ? t <= focus : t >= focus);
+  if (run.takeover) {
+    const { since, at } = run.takeover;
+    return [Math.max(run.from, since - (at - since) * 0.1), at + (at - since) * 0.5];
+  }
+  const start = verdict ? verdict.since : Math.max(run.from, blows[0]?.from ?? 0);
+  const near = flights.filter(f => f.layer !== 2).map(f => f.sent).filter(t => verdict ? t <= start : t >= start);
+  const focus = verdict ? start : near[0] ?? start;
   const enough = verdict ? near.slice(-60)[0] : near[60];
   const times = flights.filter(f => f.arrives >= 0).map(f => f.arrives - f.sent).sort((a, b) => a - b);
   const usual = times[times.length >> 1] ?? 1000;
@@ -247,6 +254,9 @@ function listen() {
   addEventListener('keydown', event => {
     if (event.target === $('find') || event.ctrlKey || event.metaKey)
       return;
+    const scrollsText = /^(Arrow|Page|Home|End)/.test(event.key) && event.target.closest('#kinds, #words, #pin');
+    if (scrollsText)
+      return;
     const width = view.to - view.from;
     const actions = {
       ArrowDown: () => move(width * 0.15), ArrowUp: () => move(-width * 0.15), PageDown: () => move(width * 0.85), PageUp: () => move(-width * 0.85),
@@ -265,12 +275,18 @@ function listen() {
   });
 }
 
+function describeOverlaps() {
+  if (run.leaseOverlaps + run.naiveOverlaps === 0)
+    return '';
+  return `Overlaps: ${run.leaseOverlaps} between lease holders, ${run.naiveOverlaps} between naive leaders. The service itself worked correctly.`;
+}
+
 function describeSeed(count, members, observers, clients) {
   document.title = `Seed ${run.seed}: ${verdict ? `${verdict.checker} at ${seconds(verdict.at, 3)}` : 'all checks passed'}`;
   $('badge').textContent = verdict ? 'failed' : 'passed';
   $('badge').className = verdict ? 'bad' : 'good';
   $('title').textContent = `Seed ${run.seed}: ${verdict ? `${verdict.checker} failed at ${seconds(verdict.at, 3)}` : 'all checks passed'}`;
-  $('words').textContent = verdict?.text ?? '';
+  $('words').textContent = verdict?.text ?? describeOverlaps();
   $('facts').textContent = [count(members, 'member'), ...observers ? [count(observers, 'observer')] : [], count(clients, 'client'), count(run.scenario.split('\n').filter(line => line.startsWith('at ')).length, 'fault'),
     `${seconds(run.end, 1)} simulated`, `trace digest ${run.digest}`].join(' · ');
 }
@@ -282,8 +298,11 @@ function begin() {
   describeSeed(count, members, observers, clients);
   $('command').textContent = run.command;
   $('scenario').textContent = run.scenario;
-  $('home').textContent = !verdict ? 'to the start' : verdict.since < verdict.at ? 'to the last progress' : 'to the violation';
-  $('story').innerHTML = story.map((s, i) => `<li class="${s.kind}" data-i="${i}"><time>${clock(s.at, 3)}</time><span>${escaped(s.text)}</span></li>`).join('');
+  $('home').textContent = run.takeover ? 'to the takeover'
+    : !verdict ? 'to the start'
+    : verdict.since < verdict.at ? 'to the last progress'
+    : 'to the violation';
+  $('story').innerHTML = story.map((s, i) => `<li class="${s.kind}" data-i="${i}"><button><time>${clock(s.at, 3)}</time><span>${escaped(s.text)}</span></button></li>`).join('');
   $('story').addEventListener('click', event => {
     const item = event.target.closest('li');
     if (item)

@@ -111,7 +111,40 @@ const sessions = [], connections = [];
 }
 
 // Locks and leaderships of clients, with their fences.
-const tenures = (run.tenures ?? []).map(([lane, from, to, fence, queue, token]) => ({ lane, from, to: endOf(to), fence, queue: word(queue), token: word(token) }));
+const tenures = run.tenures.map(([lane, from, to, fence, queue, token, reason, naive]) => ({
+  lane, from, to: endOf(to), hasEnded: to >= 0, fence, queue: word(queue), token: word(token), reason: word(reason), isNaive: naive === 1,
+}));
+
+// Their starts and ends, each with a sentence for the list of events and a label for its lane.
+const END_REASONS = {
+  Released: 'it has released it', Fenced: 'it has reached its fence', Deleted: 'its znode was deleted',
+  SessionOver: 'its session is over', Rejected: 'a request was rejected', Exited: 'its process has exited',
+};
+const holderName = tenure => run.lanes[tenure.lane][0].replace('client', 'Client');
+
+function startOfTenure(tenure) {
+  const start = { at: tenure.from, lane: tenure.lane, kind: 'lease' };
+  if (!tenure.isNaive)
+    return { ...start, label: 'lease starts', text: `${holderName(tenure)} acquires a lease on ${tenure.queue}.` };
+  const stale = tenures.findLast(other => other.isNaive && other.from < tenure.from && other.to > tenure.from);
+  if (!stale)
+    return { ...start, label: 'leads', text: `${holderName(tenure)} leads, without a lease.` };
+  return { ...start, kind: 'bad', label: 'also leads', text: `${holderName(tenure)} takes over while ${run.lanes[stale.lane][0]} still leads.` };
+}
+
+function endOfTenure(tenure) {
+  // The lease of a paused holder ends at its fence, although the holder notices that only later.
+  const isFenced = tenure.fence > tenure.from && tenure.fence <= tenure.to;
+  if (!isFenced && !tenure.hasEnded)
+    return null;
+  const end = { at: isFenced ? tenure.fence : tenure.to, lane: tenure.lane, kind: 'lease' };
+  const reason = END_REASONS[isFenced ? 'Fenced' : tenure.reason] ?? tenure.reason;
+  if (tenure.isNaive)
+    return { ...end, label: 'stops leading', text: `${holderName(tenure)} stops leading: ${reason}.` };
+  return { ...end, label: 'lease ends', text: `${holderName(tenure)}'s lease on ${tenure.queue} ends: ${reason}.` };
+}
+
+const tenureEvents = tenures.flatMap(tenure => [startOfTenure(tenure), endOfTenure(tenure)]).filter(Boolean);
 
 const works = run.works.map(([lane, from, to, flush, outcome, text]) => ({
   lane, from, to: endOf(to), flush: flush === 1, text: word(text), failed: outcome > 0,
@@ -155,7 +188,7 @@ function storyOfSeed() {
   for (const s of sayings)
     if (s.level >= 2)
       story.push({ at: s.at, kind: s.level === 3 ? 'bad' : 'fault', text: `Member ${s.lane + 1}: ${s.text}` });
-  return story;
+  return [...story, ...tenureEvents];
 }
 story.sort((a, b) => a.at - b.at);
 if (verdict)

@@ -330,6 +330,9 @@ function drawLabels(inView, room) {
   for (const s of sessions)
     if (s.how !== '' && s.to >= view.from && s.to <= view.to)
       labels.push({ lane: s.lane, at: s.to, rank: 1, text: s.how === 'expired' ? 'session expired' : `session ${s.how}` });
+  for (const e of tenureEvents)
+    if (shown.tenures && e.at >= view.from && e.at <= view.to)
+      labels.push({ lane: e.lane, at: e.at, rank: 0, text: e.label });
   // Items that began before the view have their texts at its top.
   for (const s of stands.filter(inView))
     if (s.from < view.from && s.state !== 'down')

@@ -41,7 +41,7 @@ internal enum RunEvent
     Turns,
     /// <summary>Locks and leaderships that ended because the holder reached its fence.</summary>
     Fenced,
-    /// <summary>Overlaps of two holders of the same exclusive lock. They are possible only if clocks exceed the assumed drift.</summary>
+    /// <summary>Overlaps of two naive leaders, or of two lease holders. Leases overlap only if clocks exceed the assumed drift.</summary>
     Overlaps,
     /// <summary>Actions accepted by a resource.</summary>
     Acts,

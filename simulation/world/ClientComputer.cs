@@ -72,6 +72,7 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
         for (var i = Links.Count - 1; i >= 0; i--)
             Links[i].Ended(this);
         Unload();
+        World.LockHistory.ProgramEnded(Name);
     }
 
     private void PostOf(ClientLink link, Kind kind, PooledBytes bytes) => Post(new((int)kind, link.Id.Value, default, bytes));

@@ -16,6 +16,12 @@ internal sealed record Outcome(
     /// <summary>Why the run was not checked for all properties, or null.</summary>
     public Excuse? Excuse { get; init; }
 
+    /// <summary>See <see cref="LockExclusion.Overlaps"/>.</summary>
+    public int LeaseOverlaps { get; init; }
+
+    /// <summary>See <see cref="NaiveLeaders.Overlaps"/>.</summary>
+    public int NaiveOverlaps { get; init; }
+
     public Load StormLoad { get; init; }
 
     public UsefulWork UsefulWork { get; init; }

@@ -6,7 +6,10 @@ namespace Quorate.Cli;
 /// <summary>Runs many seeds on several threads, until a seed violates a property, the time is over, or all have run.</summary>
 internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation)
 {
+    private const ulong LongCampaignSeeds = 1000;
+
     private readonly Lock _gate = new();
+    private readonly List<(ExcuseReason Reason, ulong Seed)> _excused = [];
     private readonly Stopwatch _clock = new();
     private ulong _handedOut;
     private TimeSpan _simulated;
@@ -29,7 +32,14 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>What the runs of the ordinary world achieved. Many other worlds have few writes on purpose.</summary>
     public UsefulWorkSummary OrdinaryWork { get; } = new();
 
-    public List<(ExcuseReason Reason, ulong Seed)> Excused { get; } = [];
+    /// <summary>The seeds of the excused runs, in ascending order.</summary>
+    public ILookup<ExcuseReason, ulong> ExcusedSeeds =>
+        _excused.OrderBy(static run => run.Seed).ToLookup(static run => run.Reason, static run => run.Seed);
+
+    public bool HasAcquiredLocks { get; private set; }
+
+    /// <summary>Whether all shards together have so few seeds that chance decides which worlds and faults they miss.</summary>
+    public bool IsShort => (plan.Minutes is null ? plan.Count : Done * plan.Shard.Of) < LongCampaignSeeds;
 
     /// <summary>Whether all seeds have run, or the time is over.</summary>
     public bool IsComplete => _handedOut == plan.SeedCount || plan.Limit <= _clock.Elapsed;
@@ -72,9 +82,10 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
                 Worlds.Add(world);
                 Digest += UInt128.Parse(outcome.Digest, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
                 if (outcome.Excuse is { } excuse)
-                    Excused.Add((excuse.Reason, seed));
+                    _excused.Add((excuse.Reason, seed));
                 if (world == WorldKinds.Ordinary)
                     OrdinaryWork.Add(outcome.UsefulWork);
+                HasAcquiredLocks |= outcome.UsefulWork.Acquisitions > 0;
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
                 if ((outcome.Violation is not null || !repeats) && (Found is null || seed < Found.Value.Outcome.Scenario.Seed))

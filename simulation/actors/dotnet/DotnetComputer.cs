@@ -53,7 +53,6 @@ internal sealed class DotnetComputer(World world, ClientPlan plan, int node, Dri
 
     private async Task Run()
     {
-        World.LockHistory.ProgramStarted(Name);
         while (true)
         {
             _program = new(this);

@@ -42,7 +42,6 @@ internal sealed class ContenderClient : IActor
         _driver = new(ports, Process);
         _guardedWriter = plan.WritesGuarded ? new(workload.GuardedPath, plan.ThinkTime, ports, Ask) : null;
         Name = $"client {plan.Number}";
-        locks.ProgramStarted(Name);
     }
 
     public string Name { get; }

@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Actors;
 /// A batch job with a common mistake (stale-master.md#what-a-naive-client-does). It leads once it owns an ephemeral znode, and stops only
 /// when a member tells it that its session has expired.
 /// </summary>
-internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSettings settings, FencedResource ledger)
+internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSettings settings, LockHistory history)
     : PeriodicClient(plan, ports, settings)
 {
     public const string Name = "naive";
@@ -14,6 +14,8 @@ internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSetting
 
     private Stat? _watched;
 
+    private string ClientName => $"client {Plan.Number}";
+
     private bool Leads => _watched is { } znode && znode.EphemeralOwner == Driver.Client!.Session;
 
     public override ActorStatus StatusAt(Instant now) =>
@@ -22,7 +24,7 @@ internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSetting
     protected override void Step()
     {
         if (Leads)
-            ledger.Act($"client {Plan.Number}", _watched!.Value.Czxid, mayAct: true, "");
+            history.Unprotected.Act(ClientName, _watched!.Value.Czxid, mayAct: true, "");
         else if (_watched is null && IsConnected && Unanswered == 0)
         {
             Ask(new Request.Create(OpCode.Create, Path, null, Acl.Open, (int)ZnodeKind.Ephemeral));
@@ -32,8 +34,10 @@ internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSetting
 
     protected override void Notified(ClientNotification notification)
     {
-        if (notification.Kind == ClientEffectKind.Event || Driver.IsOver)
-            _watched = null;
+        if (notification.Kind != ClientEffectKind.Event && !Driver.IsOver)
+            return;
+        _watched = null;
+        history.NaiveLeaders.Ended(ClientName, Driver.IsOver ? LeaseEndReason.SessionOver : LeaseEndReason.Deleted);
     }
 
     protected override void Answered(Request request, ClientNotification notification)
@@ -42,5 +46,7 @@ internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSetting
             return;
         var reader = new JuteReader(notification.Bytes);
         _watched = Stat.Read(ref reader);
+        if (Leads)
+            history.NaiveLeaders.Elected(ClientName, _watched.Value.Czxid);
     }
 }

@@ -14,6 +14,7 @@ internal sealed class LockHistory : IEventTarget
     {
         _world = world;
         Exclusion = new(() => world.Now, world.Scenario.IsWithinBound);
+        NaiveLeaders = new(world);
         Unprotected = new(NaiveJob.Path, () => world.Now, static _ => { }) { ComparesTokens = false };
         foreach (var workload in LockWorkload.All.Concat(LockWorkload.Special).DistinctBy(static workload => workload.Queue))
         {
@@ -25,6 +26,8 @@ internal sealed class LockHistory : IEventTarget
 
     /// <summary>The resource of naive jobs. It accepts all actions, and is not checked: these jobs are expected to overlap.</summary>
     public FencedResource Unprotected { get; }
+
+    public NaiveLeaders NaiveLeaders { get; }
 
     public IEnumerable<FencedResource> Resources => _resources.Values.Append(Unprotected);
 
@@ -72,23 +75,25 @@ internal sealed class LockHistory : IEventTarget
         }
     }
 
-    /// <summary>The node of a client that holds a lock or leadership and may act, or null. Leaders come first.</summary>
+    /// <summary>The node of a client that holds a lock or leadership and may act, or null. Leaders come first, naive ones last.</summary>
     public int? Holder
     {
         get
         {
             var held = Exclusion.Holds.FirstOrDefault(held => held.MayAct(_world.Now) && held.Queue == LockWorkload.All[0].Queue)
-                ?? Exclusion.Holds.FirstOrDefault(held => held.MayAct(_world.Now));
+                ?? Exclusion.Holds.FirstOrDefault(held => held.MayAct(_world.Now))
+                ?? NaiveLeaders.Newest;
             return held is null ? null : NodeOf(held.Owner);
         }
     }
 
-    /// <summary>Forgets the locks of a program that starts again.</summary>
-    public void ProgramStarted(string who)
+    /// <summary>Forgets the locks of a program whose process has exited.</summary>
+    public void ProgramEnded(string who)
     {
+        NaiveLeaders.Ended(who, reason: null);
         foreach (var held in Exclusion.Holds.Where(held => held.Owner == who).ToList())
         {
-            _world.DiagramData?.Ended(held);
+            _world.DiagramData?.Ended(held, reason: null);
             Exclusion.Ended(held);
         }
     }
@@ -107,7 +112,7 @@ internal sealed class LockHistory : IEventTarget
     {
         Fenced += reason == LeaseEndReason.Fenced ? 1 : 0;
         Log(held.Owner, $"{held}: ended, {reason}");
-        _world.DiagramData?.Ended(held);
+        _world.DiagramData?.Ended(held, reason);
         Exclusion.Ended(held);
     }
 

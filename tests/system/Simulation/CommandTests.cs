@@ -95,19 +95,39 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_campaign_lists_the_worlds_that_never_ran()
+    public async Task A_short_campaign_names_the_properties_that_held_instead_of_its_coverage()
     {
-        var (_, output, _) = await Simulate("--seed", "5", "--seeds", "2", "--members", "1");
-        var missed = WorldKinds.All.Where(static world => world.Allows(1)).Except([WorldKinds.Of(5, 1), WorldKinds.Of(6, 1)]);
+        var (_, output, _) = await Simulate("--seed", "5", "--seeds", "999", "--shard", "1/500", "--members", "1");
+        Assert.Matches(@"These properties held:\s+consensus .*\s+durability ", output);
+        Assert.DoesNotMatch("never ran|never fired|stalled|excused", output);
+        Assert.Equal(NothingBroken, Last(output));
+    }
+
+    [Fact]
+    public async Task A_failure_begins_with_the_violation_and_the_command_that_reproduces_it()
+    {
+        var file = _folder.Write("impossible.scenario", Impossible);
+        var (_, output, _) = await Simulate("--replay", file);
+        Assert.Matches(
+            $@"^Seed \d+ failed\.\s+Expectations at .*\s+Reproduce with: quorate simulate --replay {Regex.Escape(file)}", output);
+        Assert.DoesNotContain("properties held", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_long_campaign_lists_the_worlds_that_never_ran()
+    {
+        var (_, output, _) = await Simulate("--seed", "5", "--seeds", "1000", "--shard", "1/500", "--members", "1");
+        var missed = WorldKinds.All.Where(static world => world.Allows(1)).Except([WorldKinds.Of(5, 1), WorldKinds.Of(505, 1)]);
         Assert.Contains($"worlds that never ran: {string.Join(", ", missed)}", output.Split(Environment.NewLine));
         Assert.Matches("worlds excluded by --members 1: .*hung-disk", output);
     }
 
     [Fact]
-    public async Task A_campaign_says_what_its_ordinary_runs_achieved()
+    public async Task A_long_campaign_says_what_its_ordinary_runs_achieved()
     {
-        var (_, output, _) = await Simulate("--world", "ordinary", "--seeds", "3", "--members", "1");
-        var writes = Enumerable.Range(1, 3).Select(static seed => Outcome.Of(WorldKinds.Ordinary.Expand((ulong)seed, 1)).UsefulWork.Writes);
+        var (_, output, _) = await Simulate("--world", "ordinary", "--seeds", "1200", "--shard", "1/400", "--members", "1");
+        ulong[] seeds = [1, 401, 801];
+        var writes = seeds.Select(static seed => Outcome.Of(WorldKinds.Ordinary.Expand(seed, 1)).UsefulWork.Writes);
         var median = writes.Order().ElementAt(1).ToString("N0", CultureInfo.InvariantCulture);
         Assert.Contains($"ordinary runs: 3, with a median of {median} successful writes", output, StringComparison.Ordinal);
     }

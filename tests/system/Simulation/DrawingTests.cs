@@ -113,6 +113,30 @@ public class DrawingTests
         Assert.False(root.TryGetProperty("violation", out _));
     }
 
+    /// <summary>The busy client fills a page with messages long before the takeover.</summary>
+    [Theory]
+    [InlineData(""), InlineData("client 3 workload=writer think=1ms")]
+    public void The_page_has_the_messages_of_the_first_takeover_and_ignores_releases(string busyClient)
+    {
+        var scenario = ScenarioText.Parse($"""
+            settings minSession=1s
+            client 1 workload=turns think=100ms session=2s
+            client 2 workload=turns think=100ms session=2s
+            {busyClient}
+            warm-up 2s
+            storm 16s
+            at 2s pause follower for 10ms
+            at 14s crash holder for 4s
+            """);
+        var (page, _) = SpaceTimeDiagram.Draw(scenario, violation: null, Command);
+        using var run = JsonDocument.Parse(Between(page, "<script id=\"run\" type=\"application/json\">", "</script>"));
+        var takeover = run.RootElement.GetProperty("takeover").GetProperty("at").GetInt64();
+        var from = run.RootElement.GetProperty("from").GetInt64();
+        Assert.InRange(takeover, 14_000_000, 18_000_000);
+        Assert.InRange(takeover, from, run.RootElement.GetProperty("to").GetInt64());
+        Assert.Equal(busyClient is "", from < 2_000_000);
+    }
+
     private static string Between(string text, string before, string behind)
     {
         var begin = text.IndexOf(before, StringComparison.Ordinal) + before.Length;

@@ -62,14 +62,20 @@ internal sealed partial class Browser : IAsyncDisposable
     }
 
     /// <summary>Presses a key.</summary>
-    /// <param name="key">The name of the key: Tab or Enter.</param>
+    /// <param name="key">The name of the key: Tab, Enter or Space.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task Press(string key, CancellationToken cancel)
     {
-        var (code, text) = key == "Enter" ? (13, "\r") : (9, "");
+        var (code, text) = key switch
+        {
+            "Enter" => (13, "\r"),
+            "Space" => (32, " "),
+            _ => (9, ""),
+        };
+        var value = key == "Space" ? " " : key;
         await Send("Input.dispatchKeyEvent",
-            new { type = text.Length > 0 ? "keyDown" : "rawKeyDown", key, code = key, windowsVirtualKeyCode = code, text }, cancel);
-        await Send("Input.dispatchKeyEvent", new { type = "keyUp", key, code = key, windowsVirtualKeyCode = code }, cancel);
+            new { type = text.Length > 0 ? "keyDown" : "rawKeyDown", key = value, code = key, windowsVirtualKeyCode = code, text }, cancel);
+        await Send("Input.dispatchKeyEvent", new { type = "keyUp", key = value, code = key, windowsVirtualKeyCode = code }, cancel);
     }
 
     /// <summary>Scrolls to an element, and clicks at its middle.</summary>

@@ -1,0 +1,46 @@
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>Leaders without a lease: faults can target them, and their overlaps are counted but are not violations.</summary>
+public sealed class NaiveLeaderTests
+{
+    private const string Cut = "at 3s cut holder | others for 9s";
+
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData("at 3s cut holder | others for 100ms", 0)]
+    [InlineData("at 3s crash holder for 5s", 0)]
+    [InlineData("at 3s kill holder for 5s", 0)]
+    [InlineData("at 3s pause holder for 5s", 1)]
+    [InlineData(Cut, 1)]
+    [InlineData(Cut + "\nat 7s cut holder | others for 5s", 3)]
+    public void Each_pair_of_simultaneous_naive_leaders_is_counted_and_the_run_passes(string faults, int overlaps)
+    {
+        var outcome = Run(faults);
+        Assert.Null(outcome.Violation);
+        Assert.Empty(outcome.IneffectiveFaults);
+        Assert.Equal(overlaps, outcome.NaiveOverlaps);
+        Assert.Equal(0, outcome.LeaseOverlaps);
+    }
+
+    [Theory]
+    [InlineData("none", "Expectations"), InlineData("1", null)]
+    public void Expect_counts_overlaps_of_naive_leaders(string count, string? checker) =>
+        Assert.Equal(checker, Run($"{Cut}\nexpect overlaps {count}").Violation?.Checker);
+
+    [Fact]
+    public void A_fault_on_the_holder_prefers_a_lease_holder_to_a_naive_leader() =>
+        Assert.Null(Run($"client 4 workload=job think=200ms session=2s\n{Cut}\nexpect fenced 1\nexpect overlaps none").Violation);
+
+    private static Outcome Run(string lines) => Outcome.Of(ScenarioText.Parse($"""
+        members 1
+        settings minSession=1s
+        warm-up 2s
+        storm 12s
+        client 1 workload=naive think=200ms session=2s
+        client 2 workload=naive think=200ms session=2s
+        client 3 workload=naive think=200ms session=2s
+        {lines}
+        """));
+}
