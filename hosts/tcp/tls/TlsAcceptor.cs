@@ -28,7 +28,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger 
                 HostLog.ClientRefused(log, remote, fault);
                 socket.Dispose();
             });
-            return (new TlsTransport(socket, stream), IdentitiesOf(handshake.Certificate));
+            return (new ClientTlsTransport(socket, stream), IdentitiesOf(handshake.Certificate));
         }
         catch (Exception e) when (e is AuthenticationException or AsnContentException or CryptographicException || Transport.IsEnd(e))
         {

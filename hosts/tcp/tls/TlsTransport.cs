@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="socket">The connection.</param>
 /// <param name="stream">The session.</param>
 /// <param name="senders">The threads that encrypt large sends; null for the thread pool.</param>
-internal class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
+internal abstract class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
 {
     /// <summary>The bytes whose encryption costs less than handing them to another thread.</summary>
     private const int InlineBytesMax = 4 << 10;
@@ -26,7 +26,7 @@ internal class TlsTransport(Socket socket, SslStream stream, WorkerThreads? send
             await senders;
         else if (isLarge)
             await Task.Yield();
-        await stream.WriteAsync(bytes);
+        await WriteRecords(bytes);
         return bytes.Length;
     }
 
@@ -51,4 +51,7 @@ internal class TlsTransport(Socket socket, SslStream stream, WorkerThreads? send
     }
 
     public override void Dispose() => stream.Dispose();
+
+    /// <summary>Encrypts and sends bytes, starting with a new TLS record.</summary>
+    protected virtual ValueTask WriteRecords(ReadOnlyMemory<byte> bytes) => stream.WriteAsync(bytes);
 }
