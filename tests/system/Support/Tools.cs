@@ -7,6 +7,8 @@ internal static class Tools
 {
     public const string JarFolder = "/usr/share/java";
 
+    public const string CuratorClassPath = $"{JarFolder}/curator-recipes.jar:{JarFolder}/zookeeper.jar:{JarFolder}/slf4j-nop.jar";
+
     /// <summary>The GOPATH of Debian's packages.</summary>
     public const string GoFolder = "/usr/share/gocode";
 
@@ -101,8 +103,7 @@ internal static class Tools
     public static ProcessStartInfo StartOfCurator(string source)
     {
         NeedCurator();
-        const string Jars = $"{JarFolder}/curator-recipes.jar:{JarFolder}/zookeeper.jar:{JarFolder}/slf4j-nop.jar";
-        return new(Java!, ["-XX:TieredStopAtLevel=1", "-cp", Jars, source]);
+        return new(Java!, ["-XX:TieredStopAtLevel=1", "-cp", CuratorClassPath, source]);
     }
 
     /// <summary>Returns how to run the go command with Debian's libraries. Skips the test without ZooKeeper's client for Go.</summary>
@@ -167,6 +168,9 @@ internal static class Tools
     public static void NeedPostgreSql() => Need(PostgreSqlFolder is not null, "postgresql");
 
     public static void NeedOpenSsl() => Need(OpenSsl is not null, "openssl");
+
+    public static void NeedOpenSslHeaders() =>
+        Need(CCompiler is not null && File.Exists("/usr/include/openssl/ssl.h"), "gcc and libssl-dev");
 
     public static void NeedChromium() => Need(Chromium is not null, "chromium");
 

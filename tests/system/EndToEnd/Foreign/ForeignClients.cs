@@ -8,9 +8,7 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 /// </summary>
 public abstract class ForeignClients
 {
-    private readonly IServerFixture _fixture;
-
-    private protected ForeignClients(IServerFixture fixture) => _fixture = fixture;
+    private protected static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Theory]
     [InlineData("create_read")]
@@ -28,21 +26,14 @@ public abstract class ForeignClients
     public async Task Kazoo(string script)
     {
         Tools.NeedKazoo();
-        var server = await _fixture.Server();
-        var command = new ProcessStartInfo(Tools.PythonWithKazoo!)
-        {
-            ArgumentList = { "-B", Script.PathOf(script + ".py"), server.Endpoint },
-        };
-        await Script.RunToVerdict(command, TestContext.Current.CancellationToken);
+        await Script.RunToVerdict(Command(Tools.PythonWithKazoo!, "-B", Script.PathOf(script + ".py"), await Endpoint()), Cancel);
     }
 
     [Fact]
     public async Task The_Java_shell()
     {
         Tools.NeedZkCli();
-        var server = await _fixture.Server();
-        var command = new ProcessStartInfo(Tools.ZkCli!) { ArgumentList = { "-server", server.Endpoint } };
-        await ShellConversation.Run("zkcli.conversation", command, TestContext.Current.CancellationToken);
+        await ShellConversation.Run("zkcli.conversation", JavaShellCommand(await Endpoint()), Cancel);
     }
 
     [Theory]
@@ -51,54 +42,59 @@ public abstract class ForeignClients
     public async Task Java(string program)
     {
         Tools.NeedCurator();
-        var server = await _fixture.Server();
-        string[] jars = [$"{Tools.JarFolder}/curator-recipes.jar", $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"];
-        var command = new ProcessStartInfo(Tools.Java!)
-        {
-            ArgumentList = { "-XX:TieredStopAtLevel=1", "-cp", string.Join(':', jars), Script.PathOf(program + ".java"), server.Endpoint },
-        };
-        await Script.RunToVerdict(command, TestContext.Current.CancellationToken);
+        await Script.RunToVerdict(JavaCommand(Script.PathOf(program + ".java"), await Endpoint()), Cancel);
     }
 
     [Fact]
     public async Task The_C_shell()
     {
         Tools.NeedCliMt();
-        var server = await _fixture.Server();
+        using var folder = new TempFolder();
         // The client buffers its output to a pipe. stdbuf switches that off.
-        var command = new ProcessStartInfo("stdbuf") { ArgumentList = { "-o0", Tools.CliMt!, server.Endpoint } };
-        await ShellConversation.Run("cli_mt.conversation", command, TestContext.Current.CancellationToken);
+        var command = await CCommand(folder, "stdbuf", "-o0", Tools.CliMt!, await Endpoint());
+        await ShellConversation.Run("cli_mt.conversation", command, Cancel);
     }
 
     [Fact]
     public async Task The_C_library()
     {
         Tools.NeedCClient();
-        var server = await _fixture.Server();
-        var folder = Directory.CreateTempSubdirectory("quorate-test-");
-        try
-        {
-            var program = Path.Combine(folder.FullName, "client");
-            var compiler = new ProcessStartInfo(Tools.CCompiler!)
-            {
-                ArgumentList = { "-DTHREADED", "-o", program, Script.PathOf("client.c"), "-lzookeeper_mt" },
-            };
-            var (exit, output) = await Script.Run(compiler, TestContext.Current.CancellationToken);
-            Assert.True(exit == 0, output);
-            var command = new ProcessStartInfo(program) { ArgumentList = { server.Endpoint } };
-            await Script.RunToVerdict(command, TestContext.Current.CancellationToken);
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        using var folder = new TempFolder();
+        await Compile("client.c", folder["client"], "-DTHREADED", "-lzookeeper_mt");
+        await Script.RunToVerdict(await CCommand(folder, folder["client"], await Endpoint()), Cancel);
+    }
+
+    /// <summary>Returns the address of the running server. Skips the test if the server is not installed.</summary>
+    private protected abstract Task<string> Endpoint();
+
+    private protected virtual ProcessStartInfo Command(string program, params string[] arguments) => new(program, arguments);
+
+    private protected virtual ProcessStartInfo JavaCommand(params string[] arguments) =>
+        Command(Tools.Java!, ["-XX:TieredStopAtLevel=1", "-cp", Tools.CuratorClassPath, .. arguments]);
+
+    private protected virtual ProcessStartInfo JavaShellCommand(string endpoint) => Command(Tools.ZkCli!, "-server", endpoint);
+
+    /// <summary>Returns how to run a program that uses the C client. Files that it needs go into <paramref name="folder"/>.</summary>
+    private protected virtual Task<ProcessStartInfo> CCommand(TempFolder folder, string program, params string[] arguments) =>
+        Task.FromResult(Command(program, arguments));
+
+    private protected static async Task Compile(string source, string target, params string[] options)
+    {
+        var (exit, output) = await Script.Run(new(Tools.CCompiler!, ["-o", target, Script.PathOf(source), .. options]), Cancel);
+        Assert.True(exit == 0, output);
     }
 }
 
 /// <summary>Foreign clients with Quorate.</summary>
 [Slow]
-public sealed class ForeignClientsOfQuorate(QuorateFixture fixture) : ForeignClients(fixture), IClassFixture<QuorateFixture>;
+public sealed class ForeignClientsOfQuorate(QuorateFixture fixture) : ForeignClients, IClassFixture<QuorateFixture>
+{
+    private protected override async Task<string> Endpoint() => (await ((IServerFixture)fixture).Server()).Endpoint;
+}
 
 /// <summary>Foreign clients with the real ZooKeeper.</summary>
 [Slow]
-public sealed class ForeignClientsOfZooKeeper(ZooKeeperFixture fixture) : ForeignClients(fixture), IClassFixture<ZooKeeperFixture>;
+public sealed class ForeignClientsOfZooKeeper(ZooKeeperFixture fixture) : ForeignClients, IClassFixture<ZooKeeperFixture>
+{
+    private protected override async Task<string> Endpoint() => (await ((IServerFixture)fixture).Server()).Endpoint;
+}

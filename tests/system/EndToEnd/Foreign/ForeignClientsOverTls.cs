@@ -22,18 +22,6 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     }
 
     [Theory]
-    [InlineData("watches")]
-    [InlineData("reconnect")]
-    [InlineData("acls")]
-    public async Task Kazoo_works_over_TLS_as_without(string script)
-    {
-        Need();
-        Tools.NeedKazoo();
-        await using var server = await SecureServer.Start(authority, Cancel, ("ssl.clientAuth", "none"));
-        await Script.RunToVerdict(Kazoo(script, server.Endpoint), Cancel);
-    }
-
-    [Theory]
     [InlineData("none", "nobody=admitted", "alice=admitted", "stranger=admitted", "late=admitted")]
     [InlineData("want", "nobody=admitted", "alice=known", "stranger=refused", "late=refused")]
     [InlineData("need", "nobody=refused", "alice=known", "stranger=refused", "late=refused")]
@@ -91,18 +79,6 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     /// <summary>
     /// Creates a Java program that uses alice's certificate. The class path of zkCli.sh is fixed and lacks two jars of Netty.
     /// </summary>
-    private ProcessStartInfo Java(string protocol, params string[] program) => new(Tools.Java!,
-    [
-        "-XX:TieredStopAtLevel=1",
-        "-Dzookeeper.client.secure=true",
-        "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
-        $"-Dzookeeper.ssl.enabledProtocols={protocol}",
-        $"-Dzookeeper.ssl.keyStore.location={authority["alice.p12"]}",
-        $"-Dzookeeper.ssl.keyStore.password={TlsAuthority.Password}",
-        $"-Dzookeeper.ssl.trustStore.location={authority["authority.pem"]}",
-        "-cp",
-        string.Join(':',
-            ((string[])["zookeeper", "netty-codec", "netty-resolver", "slf4j-nop"]).Select(static jar => $"{Tools.JarFolder}/{jar}.jar")),
-        .. program,
-    ]);
+    private ProcessStartInfo Java(string protocol, params string[] program) =>
+        new(Tools.Java!, [.. authority.JavaOptions(protocol), .. program]);
 }

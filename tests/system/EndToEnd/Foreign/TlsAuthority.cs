@@ -44,6 +44,20 @@ public sealed class TlsAuthority : IDisposable
 
     public string this[string name] => _folder[name];
 
+    /// <summary>Returns the options of a JVM in which ZooKeeper's client and Curator connect with alice's certificate.</summary>
+    public string[] JavaOptions(string protocol) =>
+    [
+        "-XX:TieredStopAtLevel=1",
+        "-Dzookeeper.client.secure=true",
+        "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
+        $"-Dzookeeper.ssl.enabledProtocols={protocol}",
+        $"-Dzookeeper.ssl.keyStore.location={this["alice.p12"]}",
+        $"-Dzookeeper.ssl.keyStore.password={Password}",
+        $"-Dzookeeper.ssl.trustStore.location={this["authority.pem"]}",
+        "-cp",
+        $"{Tools.CuratorClassPath}:{Tools.JarFolder}/netty-codec.jar:{Tools.JarFolder}/netty-resolver.jar",
+    ];
+
     /// <inheritdoc/>
     public void Dispose() => _folder.Dispose();
 

@@ -20,6 +20,7 @@ import org.apache.zookeeper.CreateMode;
  */
 public class CuratorRecipes {
     static final String ROOT = "/curator";
+    static final int SESSION_TIMEOUT = Integer.parseInt(System.getenv().getOrDefault("SESSION_TIMEOUT_MS", "40000"));
 
     public static void main(String[] args) throws Exception {
         Thread alarm = new Thread(() -> {
@@ -29,9 +30,14 @@ public class CuratorRecipes {
         });
         alarm.setDaemon(true);
         alarm.start();
+        // Netty's threads would keep the JVM running after a failure.
+        Thread.currentThread().setUncaughtExceptionHandler((thread, problem) -> {
+            problem.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        });
         List<CuratorFramework> clients = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
-            CuratorFramework client = CuratorFrameworkFactory.newClient(args[0], 40_000, 40_000, new RetryOneTime(200));
+            CuratorFramework client = CuratorFrameworkFactory.newClient(args[0], SESSION_TIMEOUT, 40_000, new RetryOneTime(200));
             client.start();
             require(client.blockUntilConnected(60, TimeUnit.SECONDS), "connected");
             clients.add(client);

@@ -22,8 +22,12 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.Watcher.Event.EventType;
 import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZooDefs.Ids;
+import org.apache.zookeeper.ZooDefs.Perms;
 import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.data.ACL;
+import org.apache.zookeeper.data.Id;
 import org.apache.zookeeper.data.Stat;
+import org.apache.zookeeper.server.auth.DigestAuthenticationProvider;
 
 /**
  * The Java client's own class: create, read, watch, ephemeral, sequential, multi, ACL, reconnect with watches restored, expiry.
@@ -31,6 +35,9 @@ import org.apache.zookeeper.data.Stat;
  */
 public class JavaClient {
     static final String ROOT = "/java-client";
+    static final int SESSION_TIMEOUT = Integer.parseInt(System.getenv().getOrDefault("SESSION_TIMEOUT_MS", "40000"));
+    static final boolean CLOSED_CLUSTER = System.getenv("CLOSED_CLUSTER") != null;
+    static final boolean AT_FOLLOWER = System.getenv("AT_FOLLOWER") != null;
 
     public static void main(String[] args) throws Exception {
         Thread alarm = new Thread(() -> {
@@ -40,10 +47,15 @@ public class JavaClient {
         });
         alarm.setDaemon(true);
         alarm.start();
+        // Netty's threads would keep the JVM running after a failure.
+        Thread.currentThread().setUncaughtExceptionHandler((thread, problem) -> {
+            problem.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        });
         try (Relay relay = new Relay(Integer.parseInt(args[0].substring(args[0].lastIndexOf(':') + 1)))) {
-            Client client = new Client("127.0.0.1:" + relay.port(), 40_000);
-            Client other = new Client(args[0], 40_000);
-            Client cleaner = new Client(args[0], 40_000);
+            Client client = new Client("127.0.0.1:" + relay.port(), SESSION_TIMEOUT);
+            Client other = new Client(args[0], SESSION_TIMEOUT);
+            Client cleaner = new Client(args[0], SESSION_TIMEOUT);
             cleaner.zk.addAuthInfo("digest", bytes("super:secret"));
             if (cleaner.zk.exists(ROOT, false) != null)
                 org.apache.zookeeper.ZKUtil.deleteRecursive(cleaner.zk, ROOT);
@@ -131,15 +143,19 @@ public class JavaClient {
 
     static void acls(ZooKeeper zk, ZooKeeper other) throws Exception {
         zk.addAuthInfo("digest", bytes("grace:pw"));
-        zk.create(ROOT + "/mine", bytes("x"), Ids.CREATOR_ALL_ACL, CreateMode.PERSISTENT);
+        // In a closed cluster both clients present the same certificate, which CREATOR_ALL_ACL would include.
+        Id grace = new Id("digest", DigestAuthenticationProvider.generateDigest("grace:pw"));
+        List<ACL> onlyGrace = CLOSED_CLUSTER ? Arrays.asList(new ACL(Perms.ALL, grace)) : Ids.CREATOR_ALL_ACL;
+        zk.create(ROOT + "/mine", bytes("x"), onlyGrace, CreateMode.PERSISTENT);
         fails(KeeperException.Code.NOAUTH, () -> other.getData(ROOT + "/mine", false, null));
         fails(KeeperException.Code.NOAUTH, () -> other.setACL(ROOT + "/mine", Ids.OPEN_ACL_UNSAFE, -1));
         equal(zk.getACL(ROOT + "/mine", new Stat()).get(0).getId().getScheme(), "digest");
         equal(zk.setACL(ROOT + "/mine", Ids.READ_ACL_UNSAFE, 0).getAversion(), 1);
         equal(text(other.getData(ROOT + "/mine", false, null)), "x");
         fails(KeeperException.Code.NOAUTH, () -> other.setData(ROOT + "/mine", null, -1));
-        fails(KeeperException.Code.INVALIDACL, () -> other.create(ROOT + "/theirs", null, Ids.CREATOR_ALL_ACL, CreateMode.PERSISTENT));
-        zk.create(ROOT + "/secret", bytes("s"), Ids.CREATOR_ALL_ACL, CreateMode.PERSISTENT);
+        if (!CLOSED_CLUSTER)
+            fails(KeeperException.Code.INVALIDACL, () -> other.create(ROOT + "/theirs", null, Ids.CREATOR_ALL_ACL, CreateMode.PERSISTENT));
+        zk.create(ROOT + "/secret", bytes("s"), onlyGrace, CreateMode.PERSISTENT);
         equal(zk.whoAmI().stream().anyMatch(info -> info.getAuthScheme().equals("digest") && info.getUser().equals("grace")), true);
     }
 
@@ -216,7 +232,7 @@ public class JavaClient {
     static void expiry(Client client, ZooKeeper other, Relay own, String hosts) throws Exception {
         // The owner must not return before the other client has closed the session, because it would take the session back.
         own.refuse();
-        ZooKeeper thief = new ZooKeeper(hosts, 40_000, event -> { }, client.zk.getSessionId(), client.zk.getSessionPasswd());
+        ZooKeeper thief = new ZooKeeper(hosts, SESSION_TIMEOUT, event -> { }, client.zk.getSessionId(), client.zk.getSessionPasswd());
         until(() -> thief.getState().isConnected());
         until(() -> client.states.get(client.states.size() - 1) == KeeperState.Disconnected);
         thief.close();
@@ -227,6 +243,9 @@ public class JavaClient {
             Client doomed = new Client("127.0.0.1:" + relay.port(), 4000);
             doomed.zk.create(ROOT + "/doomed", null, Ids.OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL);
             long touching = System.nanoTime();
+            // A follower answers a read before the leader knows of it, so only a write is sure to renew the session.
+            if (AT_FOLLOWER)
+                doomed.zk.setData(ROOT, null, -1);
             equal(missing(doomed.zk, ROOT + "/doomed"), false);
             relay.cut();
             until(() -> missing(other, ROOT + "/doomed"));

@@ -4,7 +4,7 @@ from kazoo.exceptions import InvalidACLError, NoAuthError
 from kazoo.security import ACL, CREATOR_ALL_ACL, Id, OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, make_acl, make_digest_acl, make_digest_acl_credential
 
 alice = client(auth_data=[("digest", "alice:secret")])
-bob = client(auth_data=[("digest", "bob:hidden")])
+bob = client(certificate="bob", auth_data=[("digest", "bob:hidden")])
 anonymous = client()
 root = fresh(anonymous)
 acl = [make_digest_acl("alice", "secret", all=True), make_digest_acl("bob", "hidden", read=True), make_acl("world", "anyone", create=True)]
@@ -27,9 +27,11 @@ raises(NoAuthError, bob.set_acls, root + "/a", OPEN_ACL_UNSAFE)
 alice.set_acls(root + "/a", OPEN_ACL_UNSAFE)
 bob.set(root + "/a", b"2")
 bob.create(root + "/mine", acl=CREATOR_ALL_ACL)
-equal(bob.get_acls(root + "/mine")[0][0].id.id, make_digest_acl_credential("bob", "hidden"))
+certified = ["CN=bob"] if CLOSED_CLUSTER else []
+equal(sorted(a.id.id for a in bob.get_acls(root + "/mine")[0]), certified + [make_digest_acl_credential("bob", "hidden")])
 raises(NoAuthError, alice.get, root + "/mine")
-raises(InvalidACLError, anonymous.create, root + "/theirs", acl=CREATOR_ALL_ACL)
+if not CLOSED_CLUSTER:
+    raises(InvalidACLError, anonymous.create, root + "/theirs", acl=CREATOR_ALL_ACL)
 raises(InvalidACLError, anonymous.create, root + "/bad", acl=[ACL(31, Id("nothing", "known"))])
 anonymous.create(root + "/home", acl=[make_acl("ip", "127.0.0.1", all=True)])
 anonymous.set(root + "/home", b"from here")

@@ -119,15 +119,24 @@ static void transactions(zhandle_t *zh) {
 
 static void authorized(int rc, const void *data) { *(volatile int *)data = rc == ZOK ? 1 : -1; }
 
+static void log_in(zhandle_t *zh) {
+    static volatile int done;
+    done = 0;
+    RC(zoo_add_auth(zh, "digest", "frank:pw", 8, authorized, (const void *)&done), ZOK);
+    UNTIL(done == 1);
+}
+
 static void acls(zhandle_t *zh, zhandle_t *other) {
-    volatile int done = 0;
     char path[256], data[8];
     int length = sizeof data;
     struct Stat stat;
     struct ACL_vector got;
-    RC(zoo_add_auth(zh, "digest", "frank:pw", 8, authorized, (const void *)&done), ZOK);
-    UNTIL(done == 1);
-    RC(zoo_create(zh, ROOT "/mine", "x", 1, &ZOO_CREATOR_ALL_ACL, 0, path, sizeof path), ZOK);
+    /* In a closed cluster both clients present the same certificate, which ZOO_CREATOR_ALL_ACL would include. */
+    int is_closed = getenv("CLOSED_CLUSTER") != NULL;
+    struct ACL frank = {ZOO_PERM_ALL, {"digest", "frank:r4t8Vs2dEkl1zerMwJrFVvF0dwo="}};
+    struct ACL_vector only_frank = is_closed ? (struct ACL_vector){1, &frank} : ZOO_CREATOR_ALL_ACL;
+    log_in(zh);
+    RC(zoo_create(zh, ROOT "/mine", "x", 1, &only_frank, 0, path, sizeof path), ZOK);
     RC(zoo_get(zh, ROOT "/mine", 0, data, &length, NULL), ZOK);
     RC(zoo_get(other, ROOT "/mine", 0, data, &length, NULL), ZNOAUTH);
     RC(zoo_set_acl(other, ROOT "/mine", -1, &ZOO_OPEN_ACL_UNSAFE), ZNOAUTH);
@@ -137,7 +146,8 @@ static void acls(zhandle_t *zh, zhandle_t *other) {
     RC(zoo_set_acl(zh, ROOT "/mine", 0, &ZOO_READ_ACL_UNSAFE), ZOK);
     RC(zoo_get(other, ROOT "/mine", 0, data, &length, NULL), ZOK);
     RC(zoo_set(other, ROOT "/mine", "y", 1, -1), ZNOAUTH);
-    RC(zoo_create(other, ROOT "/theirs", "", 0, &ZOO_CREATOR_ALL_ACL, 0, path, sizeof path), ZINVALIDACL);
+    if (!is_closed)
+        RC(zoo_create(other, ROOT "/theirs", "", 0, &ZOO_CREATOR_ALL_ACL, 0, path, sizeof path), ZINVALIDACL);
 }
 
 static void watches(zhandle_t *zh, zhandle_t *other) {
@@ -159,7 +169,34 @@ static void watches(zhandle_t *zh, zhandle_t *other) {
     RC(zoo_create(other, ROOT "/w/k", "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL, path, sizeof path), ZOK);
     event_is(before, ZOO_CHILD_EVENT, ROOT "/w");
 
-    /* After a broken connection the library restores its watches, and missed events arrive at once. */
+    /* The event for a client's own write arrives together with the reply. */
+    before = events;
+    RC(zoo_exists(zh, ROOT "/w", 1, &stat), ZOK);
+    RC(zoo_set(zh, ROOT "/w", "own", 3, -1), ZOK);
+    event_is(before, ZOO_CHANGED_EVENT, ROOT "/w");
+}
+
+static void count_reply(int rc, const struct Stat *stat, const void *replies) {
+    (void)stat;
+    RC(rc, ZOK);
+    ++*(volatile int *)replies;
+}
+
+static void pipelined_reads(zhandle_t *zh) {
+    const int requests = 500;
+    volatile int replies = 0;
+    for (int i = 0; i < requests; i++)
+        RC(zoo_aexists(zh, ROOT, 0, count_reply, (const void *)&replies), ZOK);
+    UNTIL(replies == requests);
+}
+
+/* After a broken connection the library restores its watches, and missed events arrive at once. */
+static void reconnect(zhandle_t *zh, zhandle_t *other) {
+    char path[256], data[8];
+    int length, before;
+    struct Stat stat;
+    log_in(zh);
+    RC(zoo_create(zh, ROOT "/kept", "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL, path, sizeof path), ZOK);
     int64_t session = zoo_client_id(zh)->client_id;
     for (int round = 0; round < 3; round++) {
         int connected = connects;
@@ -173,7 +210,7 @@ static void watches(zhandle_t *zh, zhandle_t *other) {
     }
     CHECK(zoo_client_id(zh)->client_id == session);
     CHECK(expirations == 0);
-    RC(zoo_exists(zh, ROOT "/e", 0, &stat), ZOK);
+    RC(zoo_exists(zh, ROOT "/kept", 0, &stat), ZOK);
     CHECK(stat.ephemeralOwner == session);
     RC(zoo_get(zh, ROOT "/mine", 0, data, &length, &stat), ZOK);
 }
@@ -189,6 +226,9 @@ static void doomed_child(int go, int told) {
     CHECK(write(told, "x", 1) == 1);
     CHECK(read(go, &x, 1) == 1);
     clock_gettime(CLOCK_MONOTONIC, &touching);
+    /* A follower answers a read before the leader knows of it, so only a write is sure to renew the session. */
+    if (getenv("AT_FOLLOWER"))
+        RC(zoo_set(zh, ROOT, "", 0, -1), ZOK);
     RC(zoo_exists(zh, ROOT, 0, &stat), ZOK);
     CHECK(write(told, &touching, sizeof touching) == sizeof touching);
     raise(SIGKILL);
@@ -251,15 +291,25 @@ int main(int argc, char **argv) {
         CHECK(read(go[0], &x, 1) == 1);
         doomed_child(go[0], told[1]);
     }
-    zhandle_t *zh = open_client(TIMEOUT, NULL, watcher), *other = open_client(TIMEOUT, NULL, quiet);
+    int timeout = getenv("SESSION_TIMEOUT_MS") ? atoi(getenv("SESSION_TIMEOUT_MS")) : TIMEOUT;
+    zhandle_t *zh = open_client(timeout, NULL, watcher), *other = open_client(timeout, NULL, quiet);
+    CHECK(zoo_recv_timeout(zh) == timeout);
     wipe(zh, ROOT);
     nodes(zh);
     transactions(zh);
     acls(zh, other);
     watches(zh, other);
+    pipelined_reads(zh);
+    zookeeper_close(zh);
+    zookeeper_close(other);
+
+    /* The library waits a sixtieth of its timeout before it reconnects, so these sessions cannot be very long. */
+    zh = open_client(TIMEOUT, NULL, watcher);
+    other = open_client(TIMEOUT, NULL, quiet);
+    reconnect(zh, other);
     expiry(zh, go[1], told[0]);
     CHECK(waitpid(child, NULL, 0) == child);
-    RC(zoo_exists(other, ROOT "/e", 0, &stat), ZNONODE);
+    RC(zoo_exists(other, ROOT "/kept", 0, &stat), ZNONODE);
     wipe(other, ROOT);
     zookeeper_close(zh);
     zookeeper_close(other);

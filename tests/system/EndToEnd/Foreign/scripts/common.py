@@ -2,7 +2,8 @@
 
 A script runs with `python SCRIPT HOST:PORT` against a server with a tickTime of 500 ms, works below its own node, and ends
 with the line "VERDICT ok". Any error is an exception, and then this line is missing. With the variable TLS_FOLDER its clients use TLS,
-with the certificates in that folder.
+with the certificates in that folder. SESSION_TIMEOUT_MS sets their default session timeout. CLOSED_CLUSTER says that every client has
+an identity, and AT_FOLLOWER that the server is a follower.
 """
 import os
 import signal
@@ -16,11 +17,14 @@ from kazoo.retry import KazooRetry
 HOSTS = sys.argv[1]
 ROOT = "/kazoo-" + os.path.basename(sys.argv[0])[:-3]
 PATIENCE = 60.0
+SESSION_TIMEOUT = int(os.environ.get("SESSION_TIMEOUT_MS", 40000)) / 1000
+CLOSED_CLUSTER = "CLOSED_CLUSTER" in os.environ
+AT_FOLLOWER = "AT_FOLLOWER" in os.environ
 
 signal.alarm(400)  # a script that hangs dies by itself
 
 
-def client(timeout=40.0, certificate="alice", patience=PATIENCE, hosts=HOSTS, **options):
+def client(timeout=SESSION_TIMEOUT, certificate="alice", patience=PATIENCE, hosts=HOSTS, **options):
     """Returns a connected client. It leaves a server after a quarter of its timeout without a reply, so most tests use a long timeout."""
     folder = os.environ.get("TLS_FOLDER")
     if folder:
@@ -64,7 +68,8 @@ def until(condition, what, patience=PATIENCE):
 
 def break_connection(c):
     """Closes the TCP connection of a client without notifying it."""
-    c._connection._socket.shutdown(socket.SHUT_RDWR)
+    # The shutdown of a TLS socket also switches off decryption, so the client would parse a pending record as a frame.
+    socket.socket.shutdown(c._connection._socket, socket.SHUT_RDWR)
 
 
 def verdict():

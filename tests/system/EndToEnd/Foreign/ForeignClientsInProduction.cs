@@ -1,0 +1,41 @@
+using System.Diagnostics;
+
+namespace Quorate.Tests.EndToEnd.Foreign;
+
+/// <summary>Foreign clients over TLS, connected to a follower of a closed cluster. A client that stalls hangs its test.</summary>
+[Slow]
+public sealed class ForeignClientsInProduction(ProductionCluster cluster) : ForeignClients, IClassFixture<ProductionCluster>
+{
+    private protected override Task<string> Endpoint() => cluster.FollowerEndpoint(Cancel);
+
+    private protected override ProcessStartInfo Command(string program, params string[] arguments) => new(program, arguments)
+    {
+        Environment =
+        {
+            ["TLS_FOLDER"] = cluster.Authority.Folder,
+            ["CLOSED_CLUSTER"] = "true",
+            ["AT_FOLLOWER"] = "true",
+            ["SESSION_TIMEOUT_MS"] = ProductionCluster.SessionTimeout,
+        },
+    };
+
+    private protected override ProcessStartInfo JavaCommand(params string[] arguments)
+    {
+        Tools.NeedNetty();
+        return Command(Tools.Java!, [.. cluster.Authority.JavaOptions("TLSv1.3"), .. arguments]);
+    }
+
+    /// <summary>Starts the shell's main class, because the class path of zkCli.sh is fixed and lacks two Netty jars.</summary>
+    private protected override ProcessStartInfo JavaShellCommand(string endpoint) =>
+        JavaCommand("org.apache.zookeeper.ZooKeeperMain", "-server", endpoint, "-timeout", ProductionCluster.SessionTimeout);
+
+    /// <summary>Preloads a library that adds TLS, because Debian builds the C client without it.</summary>
+    private protected override async Task<ProcessStartInfo> CCommand(TempFolder folder, string program, params string[] arguments)
+    {
+        Tools.NeedOpenSslHeaders();
+        await Compile("tls_preload.c", folder["tls_preload.so"], "-shared", "-fPIC", "-lssl", "-lcrypto");
+        var command = Command(program, arguments);
+        command.Environment["LD_PRELOAD"] = folder["tls_preload.so"];
+        return command;
+    }
+}
