@@ -62,7 +62,7 @@ public class ShopTests
         Planted.Active.Value = bug;
         var clients = string.Concat(computers.Split(' ').Select(static (name, index) => $"client {index + 1} program={name}\n"));
         // Which transactions are slow depends on the seed.
-        var found = Enumerable.Range(1, 30)
+        var found = Enumerable.Range(31, 30)
             .Select(seed => Record.Exception(() => Chaos.Replay($"seed {seed}\nmembers 1\n{clients}{faults}", World, $"{bug}")))
             .OfType<ChaosException>().First();
         TestContext.Current.TestOutputHelper!.WriteLine(found.Story!);

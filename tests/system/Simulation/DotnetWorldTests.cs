@@ -1,0 +1,46 @@
+using Quorate.Simulation;
+using Quorate.Simulation.Actors;
+using Quorate.Simulation.Checking;
+using Quorate.Simulation.Histories;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>The situations that seeds of the world dotnet must reach.</summary>
+[Slow]
+public sealed class DotnetWorldTests
+{
+    private static readonly string[] Queues = [ApiPaths.Lock, ApiPaths.ReadWriteLock, ApiPaths.Semaphore, ApiPaths.Election];
+
+    [Fact]
+    public void Seeds_reach_a_right_and_a_wrong_guess_that_a_lock_path_is_new()
+    {
+        HashSet<ErrorCode> unreached = [ErrorCode.Ok, ErrorCode.NodeExists];
+        for (ulong seed = 1; seed <= 300 && unreached.Count > 0; seed++)
+        {
+            var scenario = WorldKinds.Named("dotnet").Expand(seed);
+            if (!scenario.Clients[0].Tasks.Contains(DotnetTaskKind.Lock))
+                continue;
+            var world = new World(scenario);
+            Assert.Null(world.Run().Violation);
+            unreached.ExceptWith(RepliesToGuesses(world.HistoryCheckers.History.Operations));
+        }
+        Assert.Empty(unreached);
+    }
+
+    /// <summary>A guess creates a queue although no contender of the session has found it missing.</summary>
+    private static IEnumerable<ErrorCode> RepliesToGuesses(IEnumerable<Operation> operations)
+    {
+        var foundMissing = new HashSet<(SessionId Session, string Queue)>();
+        foreach (var operation in operations)
+        {
+            if (operation is not { Request: Request.Create create, Answer: { } answer })
+                continue;
+            if (Array.Find(Queues, queue => ApiPaths.IsWithin(create.Path, queue)) is not { } path)
+                continue;
+            if (answer.Error == ErrorCode.NoNode)
+                foundMissing.Add((operation.Session, path));
+            else if (create.Path == path && !foundMissing.Contains((operation.Session, path)))
+                yield return answer.Error;
+        }
+    }
+}
