@@ -40,6 +40,7 @@ public sealed class TreeSnapshot
             ZnodePath.Name)];
 
     /// <summary>Returns the differences from an earlier snapshot, sorted by path. A znode that was recreated counts as changed.</summary>
+    /// <remarks>Takes time proportional to the size of the snapshots, unlike <see cref="TreeCache.ReadChangesAsync"/>.</remarks>
     public IReadOnlyList<TreeChange> Since(TreeSnapshot previous)
     {
         ArgumentNullException.ThrowIfNull(previous);
@@ -55,8 +56,7 @@ public sealed class TreeSnapshot
                 changes.Add(new(TreeChangeKind.Removed, before.Current.Key, before.Current.Value));
             else if (order > 0)
                 changes.Add(new(TreeChangeKind.Added, after.Current.Key, after.Current.Value));
-            else if (before.Current.Value.Stat.Mzxid != after.Current.Value.Stat.Mzxid
-                || before.Current.Value.Stat.Mtime != after.Current.Value.Stat.Mtime)   // a restored ensemble uses zxids again
+            else if (IsChanged(before.Current.Value, after.Current.Value))
                 changes.Add(new(TreeChangeKind.Changed, after.Current.Key, after.Current.Value));
             if (order <= 0)
                 hasBefore = before.MoveNext();
@@ -66,8 +66,29 @@ public sealed class TreeSnapshot
         return changes;
     }
 
-    internal bool IsSameAs(TreeSnapshot other) =>
-        IsConsistent == other.IsConsistent && Denied.SetEquals(other.Denied) && Since(other).Count == 0;
+    /// <summary>Returns the differences from an earlier snapshot at the given paths, sorted by path; at all paths for null.</summary>
+    internal IReadOnlyList<TreeChange> ChangesAt(IEnumerable<string>? paths, TreeSnapshot previous)
+    {
+        if (paths is null)
+            return Since(previous);
+        var changes = new List<TreeChange>();
+        foreach (var path in new SortedSet<string>(paths, StringComparer.Ordinal))
+        {
+            var existed = previous.TryGet(path, out var before);
+            var exists = TryGet(path, out var after);
+            if (existed && !exists)
+                changes.Add(new(TreeChangeKind.Removed, path, before));
+            else if (exists && !existed)
+                changes.Add(new(TreeChangeKind.Added, path, after));
+            else if (exists && IsChanged(before, after))
+                changes.Add(new(TreeChangeKind.Changed, path, after));
+        }
+        return changes;
+    }
+
+    /// <summary>Compares the times too, because a cluster that is restored from a backup reuses zxids.</summary>
+    private static bool IsChanged(ZnodeData before, ZnodeData after) =>
+        before.Stat.Mzxid != after.Stat.Mzxid || before.Stat.Mtime != after.Stat.Mtime;
 }
 
 /// <summary>Specifies the kind of change in a subtree.</summary>

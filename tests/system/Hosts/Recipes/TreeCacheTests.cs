@@ -42,6 +42,32 @@ public abstract class TreeCacheTests : TwoServers
     }
 
     [Fact]
+    public async Task Changes_begin_with_the_existing_znodes_and_a_slow_reader_misses_none()
+    {
+        await using var connection = Connection();
+        string[] existing = ["/t", .. Enumerable.Range(10, 20).Select(static number => $"/t/{number}")];
+        await existing.Aggregate(connection.Transaction(), static (all, path) => all.Create(path)).CommitAsync(Cancel);
+        await using var cache = await connection.OpenTreeCacheAsync("/t", cancellationToken: Cancel);
+        await using var changes = cache.ReadChangesAsync(Cancel).GetAsyncEnumerator(Cancel);
+        foreach (var path in existing)
+            await AssertNext(TreeChangeKind.Added, path);
+
+        await connection.DeleteAsync("/t/12", cancellationToken: Cancel);
+        await Until(cache, static snapshot => snapshot["/t/12"] is null);
+        await connection.Transaction().SetData("/t/11", Bytes(1)).Create("/t/new").CommitAsync(Cancel);
+        await Until(cache, static snapshot => snapshot["/t/new"] is not null);
+        await AssertNext(TreeChangeKind.Changed, "/t/11");
+        await AssertNext(TreeChangeKind.Removed, "/t/12");
+        await AssertNext(TreeChangeKind.Added, "/t/new");
+
+        async Task AssertNext(TreeChangeKind kind, string path)
+        {
+            Assert.True(await changes.MoveNextAsync());
+            Assert.Equal((kind, path), (changes.Current.Kind, changes.Current.Path));
+        }
+    }
+
+    [Fact]
     public async Task Changes_are_reported_until_the_cache_is_disposed()
     {
         await using var client = await Connect();

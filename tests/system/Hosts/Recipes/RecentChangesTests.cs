@@ -1,0 +1,39 @@
+using System.Collections.Immutable;
+using CsCheck;
+
+namespace Quorate.Tests.Hosts.Recipes;
+
+/// <summary>The paths that a reader of a cache's changes compares.</summary>
+public sealed class RecentChangesTests
+{
+    [Fact]
+    public void Comparing_the_recent_paths_finds_the_same_changes_as_comparing_all_znodes() =>
+        Gen.Select(Gen.Int[0, 40], Gen.Int[0, 3]).Array[0, 6].Array[1, 40].Sample(static batches =>
+        {
+            var nodes = ImmutableSortedDictionary.Create<string, ZnodeData>(StringComparer.Ordinal);
+            List<(TreeSnapshot Snapshot, RecentChanges Changes)> history = [(TreeSnapshot.Empty, RecentChanges.None)];
+            foreach (var batch in batches)
+            {
+                foreach (var (name, zxid) in batch)
+                    nodes = zxid == 0 ? nodes.Remove($"/{name}") : nodes.SetItem($"/{name}", WrittenAt(zxid));
+                var snapshot = new TreeSnapshot(nodes, isConsistent: true);
+                var changes = history[^1].Changes.Add(snapshot.Since(history[^1].Snapshot), snapshot.Count);
+                foreach (var (seen, seenChanges) in history)
+                    Assert.Equal(snapshot.Since(seen), snapshot.ChangesAt(changes.PathsSince(seenChanges), seen));
+                history.Add((snapshot, changes));
+            }
+        });
+
+    [Fact]
+    public void A_reader_compares_only_the_paths_that_it_missed_until_they_exceed_a_quarter_of_the_cache()
+    {
+        var changes = RecentChanges.None;
+        for (var missed = 1; missed <= 30; missed++)
+        {
+            changes = changes.Add([new(TreeChangeKind.Changed, $"/{missed}", default)], znodes: 100);
+            Assert.Equal(missed <= 25 ? missed : null, changes.PathsSince(RecentChanges.None)?.Count());
+        }
+    }
+
+    private static ZnodeData WrittenAt(int zxid) => new([], default(Stat) with { Mzxid = new(zxid) });
+}
