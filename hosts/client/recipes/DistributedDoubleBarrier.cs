@@ -37,6 +37,7 @@ public sealed class DistributedDoubleBarrier
     /// Enters the barrier and waits for all clients to enter. If the call fails or is cancelled, this client does not remain in the
     /// barrier.
     /// </summary>
+    /// <exception cref="NoAuthException">The barrier's ACL does not let this client read, write, create and delete.</exception>
     /// <exception cref="NodeExistsException">Another session has entered under the same name.</exception>
     /// <exception cref="SessionExpiredException">
     /// The session has expired or been closed. A round may have begun without this client. Enter again to join the next round.
@@ -150,6 +151,10 @@ public sealed class DistributedDoubleBarrier
         try
         {
             await CallTime.WithoutTimeout(() => transaction.CommitAsync(cancellationToken)).ConfigureAwait(IsSimulated);
+        }
+        catch (TransactionFailedException failed) when (failed.Error is not (NodeExistsException or NoNodeException or BadVersionException))
+        {
+            throw failed.Error;   // no race between clients explains it, so a retry would fail too
         }
         catch (Exception known) when (known is TransactionFailedException or ConnectionLossException or UnknownOutcomeException)
         {

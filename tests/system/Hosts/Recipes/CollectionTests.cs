@@ -172,6 +172,16 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
+    public async Task A_double_barrier_throws_if_it_may_not_begin_or_end_a_round()
+    {
+        await using var client = await Connect();
+        await client.CreateAsync("/begin", acl: AclText.Parse(["world:anyone:cdr"]), cancellationToken: Cancel);
+        await Assert.ThrowsAsync<NoAuthException>(() => client.DoubleBarrier("/begin", 1).EnterAsync(Cancel).AsTask());
+        await client.Transaction().Create("/end", acl: AclText.Parse(["world:anyone:crw"])).Create("/end/ready").CommitAsync(Cancel);
+        await Assert.ThrowsAsync<NoAuthException>(() => client.DoubleBarrier("/end", 1).EnterAsync(Cancel).AsTask());
+    }
+
+    [Fact]
     public async Task A_participant_that_disappears_blocks_neither_the_others_nor_the_next_round()
     {
         await using var client = await Connect();
