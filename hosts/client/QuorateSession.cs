@@ -281,7 +281,7 @@ public sealed partial class QuorateSession
 
     internal TimeSpan RequestTimeout => _options.RequestTimeout;
 
-    internal IReadOnlyList<AclRule> DefaultAcl => _options.DefaultAcl;
+    internal IReadOnlyList<AclRule> DefaultAcl => _options.EffectiveAcl;
 
     private string? Folder => (_transport as TcpTransport)?.Folder;
 

@@ -106,7 +106,8 @@ public class JobChaosTests
     {
         await using var connection = new QuorateConnection("member-1");
         await using var lease = await connection.Lock("/lock").AcquireAsync();
-        Assert.Equal($"app, process {Environment.ProcessId}", Encoding.UTF8.GetString((await connection.GetDataAsync(lease.Path)).Data));
+        var holder = await connection.GetDataAsync(lease.HolderPath);
+        Assert.Equal($"app, process {Environment.ProcessId}", Encoding.UTF8.GetString(holder.Data));
     });
 
     /// <summary>Compares the runs with the clock of the third computer, which is right. The first computer leads first.</summary>

@@ -73,12 +73,12 @@ internal static class ClientErrors
     /// <summary>Creates the exception for a transaction whose lock or leadership ended first.</summary>
     public static QuorateException LockLost(RequestOutcome outcome, ClientOperation operation)
     {
-        var path = operation.RequiredLock!.Path;
+        var path = operation.RequiredLock!.HolderPath;
         return outcome == RequestOutcome.Unknown
             ? new UnknownOutcomeException(ErrorCode.ConnectionLoss, operation.Op, operation.Path,
                 $"{path} is no longer held, and no server has responded to {Describe(operation.Op, operation.Path)}")
             : new TransactionFailedException(
-                0, new ConnectionLossException(OpCode.Check, path, $"{path} is no longer held."), [], isGuard: true);
+                TransactionFailedException.GuardIndex, new ConnectionLossException(OpCode.Check, path, $"{path} is no longer held."), []);
     }
 
     /// <summary>A wait for a lock timed out before a server said whether others hold it.</summary>

@@ -8,6 +8,8 @@ namespace Quorate;
 /// </summary>
 public sealed partial record QuorateOptions
 {
+    static QuorateOptions() => AclConverter.Register();
+
     /// <summary>Gets or sets the servers and the chroot: <c>host:2181,host:2181/chroot</c>. Required.</summary>
     public string ConnectionString { get; set; } = "";
 
@@ -19,13 +21,13 @@ public sealed partial record QuorateOptions
 
     /// <summary>
     /// Gets or sets the access control list of every znode that the connection creates without an explicit one, including the znodes of
-    /// all recipes and their missing parents. The default is <see cref="AclRule.Open"/>. Existing znodes keep their ACLs.
+    /// all recipes and their missing parents, or <see langword="null"/> for <see cref="AclRule.Open"/>. Existing znodes keep their ACLs.
     /// </summary>
     /// <remarks>
     /// <see cref="AclRule.Creator"/> admits only clients with the same identity. Contenders for a lock must be able to read each other's
     /// znodes, and the callers of a service must be able to read its instances.
     /// </remarks>
-    public IReadOnlyList<AclRule> DefaultAcl { get; set; } = AclRule.Open;
+    public IReadOnlyList<AclRule>? DefaultAcl { get; set; }
 
     /// <summary>
     /// Gets or sets a value indicating whether to use TLS with the system's trusted CAs. Setting <see cref="Tls"/> implies TLS.
@@ -123,6 +125,9 @@ public sealed partial record QuorateOptions
     /// </summary>
     public ulong? Seed { get; set; }
 
+    /// <summary>The default is applied here, because the framework's binder would append a configured ACL to an initial value.</summary>
+    internal IReadOnlyList<AclRule> EffectiveAcl => DefaultAcl ?? AclRule.Open;
+
     /// <inheritdoc cref="ClientSettings.AcceptsReadOnly"/>
     internal bool AcceptsReadOnly { get; init; }
 
@@ -150,8 +155,10 @@ public sealed partial record QuorateOptions
     {
         ArgumentNullException.ThrowIfNull(ConnectionString);
         Demand(Credential is null || IsCredential(Credential), nameof(Credential), "must have the form user:password");
-        Demand(DefaultAcl is { Count: > 0 }, nameof(DefaultAcl), "must have an entry; AclRule.Creator admits only this identity");
-        Demand(DefaultAcl.All(static rule => rule is { Scheme: not null, Id: not null }), nameof(DefaultAcl), "has an incomplete entry");
+        Demand(EffectiveAcl.Count > 0, nameof(DefaultAcl), "must have an entry; AclRule.Creator admits only this identity");
+        Demand(
+            EffectiveAcl.All(static rule => rule is { Scheme: not null, Id: not null }), nameof(DefaultAcl),
+            "has an invalid entry; each needs a scheme, an id and permissions, such as world:anyone:r");
         Demand(SessionTimeout.TotalMilliseconds is > 0 and <= int.MaxValue, nameof(SessionTimeout), "must be positive and at most 24 days");
         Demand(
             ConnectTimeout > TimeSpan.Zero || ConnectTimeout == Timeout.InfiniteTimeSpan, nameof(ConnectTimeout),
@@ -171,7 +178,7 @@ public sealed partial record QuorateOptions
         _ = ZnodePath.Checked(ServicesRoot);
         return this with
         {
-            DefaultAcl = DefaultAcl.SequenceEqual(AclRule.Open) ? AclRule.Open : [.. DefaultAcl],
+            DefaultAcl = EffectiveAcl.SequenceEqual(AclRule.Open) ? AclRule.Open : [.. EffectiveAcl],
             ConnectTimeout = Counted(ConnectTimeout),
             RequestTimeout = Counted(RequestTimeout),
             CloseTimeout = Counted(CloseTimeout),

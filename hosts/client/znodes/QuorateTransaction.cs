@@ -72,12 +72,17 @@ public sealed class QuorateTransaction
         var results = await _sessions.Request(
             OpCode.Multi, paths, session => session.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken),
             cancellationToken).ConfigureAwait(IsSimulated);
+        // The caller did not add the guard, so neither the results nor the index of a failure count it.
+        var guards = _requiredLock is null ? 0 : 1;
+        var callerResults = guards == 0 ? results : [.. results.Skip(guards)];
         for (var i = 0; i < results.Count; i++)
-            if (results[i].Error is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency))
-                throw new TransactionFailedException(
-                    i, ClientErrors.Of(results[i].Error, _operations[i].Op, _operations[i].Path, _operations[i].IsSequential), results,
-                    isGuard: i == 0 && _requiredLock is not null);
-        return results;
+        {
+            if (results[i].Error is ErrorCode.Ok or ErrorCode.RuntimeInconsistency)
+                continue;
+            var (op, path, isSequential) = _operations[i];
+            throw new TransactionFailedException(i - guards, ClientErrors.Of(results[i].Error, op, path, isSequential), callerResults);
+        }
+        return callerResults;
     }
 
     internal static IReadOnlyList<TransactionResult> Read(in ServerReply answer, ref JuteReader reader)
@@ -98,7 +103,7 @@ public sealed class QuorateTransaction
     internal QuorateTransaction BeginGuarded(Guard guard, ContenderHandle handle)
     {
         guard.Begin(new(_record));
-        _operations.Add((OpCode.Check, handle.Path, false));
+        _operations.Add((OpCode.Check, handle.HolderPath, false));
         _requiredLock = handle;
         return this;
     }
@@ -133,19 +138,20 @@ public readonly record struct TransactionResult(ErrorCode Error, string? Path, S
 /// <summary>The exception that is thrown when an operation in a transaction fails. No changes were made.</summary>
 public sealed class TransactionFailedException : QuorateException
 {
+    /// <summary>The index of the check that a lease puts before the caller's first operation.</summary>
+    internal const int GuardIndex = -1;
+
     /// <summary>Creates the exception for a failed operation.</summary>
     /// <param name="failed">The index of the operation.</param>
     /// <param name="problem">The error of the operation.</param>
     /// <param name="results">One result for each operation.</param>
-    /// <param name="isGuard">Whether the operation is the check of a lock or leadership, which the client has added.</param>
-    internal TransactionFailedException(
-        int failed, QuorateException problem, IReadOnlyList<TransactionResult> results, bool isGuard = false)
-        : base(problem.Code, OpCode.Multi, problem.Path, isGuard
+    internal TransactionFailedException(int failed, QuorateException problem, IReadOnlyList<TransactionResult> results)
+        : base(problem.Code, OpCode.Multi, problem.Path, failed == GuardIndex
             ? $"The transaction was not executed: {problem.Path} is no longer held."
             : $"Operation {failed} of the transaction failed, so none were applied: {problem.Message}") =>
         (FailedIndex, Error, Results) = (failed, problem, results);
 
-    /// <summary>Gets the zero-based index of the failed operation.</summary>
+    /// <summary>Gets the zero-based index of the failed operation, or -1 if the transaction failed because its lease had ended.</summary>
     public int FailedIndex { get; }
 
     /// <summary>Gets the exception for the failed operation.</summary>

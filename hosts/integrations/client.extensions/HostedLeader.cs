@@ -7,8 +7,6 @@ internal sealed partial class HostedLeader(
     string service, Func<IServiceProvider, ILeaderService> resolve, LeaderElection election, HealthProbe? probe, TimeSpan probePeriod,
     TimeProvider time, IServiceProvider services, ILogger<LeaderElection> logger) : BackgroundService, IHealthCheck
 {
-    private const int FailuresOfALoop = 3;
-
     private volatile Failure? _failure;
     private volatile Leadership? _running;
 
@@ -20,8 +18,8 @@ internal sealed partial class HostedLeader(
     /// <summary>Whether the service is a scheduled job, which waits for the host to start.</summary>
     public bool IsJob { get; init; }
 
-    /// <summary>A job's leader fails on the record that all instances share, and a load balancer would remove them all.</summary>
-    private HealthStatus StatusOfALoop => IsJob ? HealthStatus.Degraded : HealthStatus.Unhealthy;
+    /// <summary>A job needs no pause, because its schedule and its backoff already decide when it hands over.</summary>
+    private TimeSpan HandoverPause => IsJob ? TimeSpan.Zero : LeaderBackoff.FirstPause;
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(CheckHealth());
@@ -36,12 +34,20 @@ internal sealed partial class HostedLeader(
         if (_failure is not { } last || !last.Backoff.IsRecent(time))
             return HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate.");
         var count = last.Backoff.Failures;
-        var status = count < FailuresOfALoop ? HealthStatus.Degraded : StatusOfALoop;
         var cause = last.Problem?.Message ?? "It returned before its cancellation token was cancelled.";
-        return new(status, $"{service} failed as the leader of {election.Path} ({count} in a row): {cause}", last.Problem);
+        // Not unhealthy: the cause usually follows the leadership to every instance, and a load balancer would remove them all.
+        return HealthCheckResult.Degraded($"{service} failed as the leader of {election.Path} ({count} in a row): {cause}", last.Problem);
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        // The host stops its services one by one. The web server comes first, and one open request can use up the shutdown timeout.
+        var applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, applicationStopping);
+        await Campaign(stopping.Token).ConfigureAwait(false);
+    }
+
+    private async Task Campaign(CancellationToken stoppingToken)
     {
         await using var withdrawing = election.ConfigureAwait(false);
         if (IsJob)
@@ -51,7 +57,7 @@ internal sealed partial class HostedLeader(
         {
             try
             {
-                var hasReturnedEarly = await election.LeadOnce(leadership => Lead(leadership, stoppingToken), stoppingToken)
+                var hasReturnedEarly = await election.LeadOnce(leadership => Lead(leadership, stoppingToken), HandoverPause, stoppingToken)
                     .ConfigureAwait(false);
                 if (hasReturnedEarly)
                     await BackOff(problem: null, stoppingToken).ConfigureAwait(false);
@@ -139,9 +145,7 @@ internal sealed partial class HostedLeader(
     /// <summary>Logs why the leadership is over, unless it ends only because the service has.</summary>
     private void ReportEnd(Leadership leadership)
     {
-        var reason = leadership.EndReason;
-        if (leadership.Handle.IsNearDeadline && reason is LeaseEndReason.None or LeaseEndReason.Released)
-            reason = LeaseEndReason.Fenced;
+        var reason = leadership.Handle.StopReason;
         if (reason == LeaseEndReason.Released)
             Released(service, election.Path);
         else if (reason != LeaseEndReason.None)

@@ -4,8 +4,8 @@ using System.Net.Security;
 namespace Quorate;
 
 /// <summary>
-/// Binds <see cref="QuorateOptions"/> to configuration. The framework's binder can read neither ACLs nor certificates, and would leave them
-/// out without an error.
+/// Binds <see cref="QuorateOptions"/> to configuration. The framework's binder would leave out certificates without an
+/// error, and its generated form would also leave out ACLs.
 /// </summary>
 internal static class OptionsBinding
 {

@@ -15,7 +15,7 @@ public static class QuorateConfiguration
     /// The configuration builder. It must already specify the servers (<c>ConnectionStrings:quorate</c>) unless
     /// <paramref name="configure"/> sets them.
     /// </param>
-    /// <param name="path">The znode under which the settings are stored.</param>
+    /// <param name="path">The znode under which the settings are stored. It must exist unless the source is optional.</param>
     /// <param name="optional">
     /// Whether to start without these settings if no server responds within one second, and without those that the connection may not read.
     /// The configuration is reloaded once a server responds.
@@ -24,7 +24,8 @@ public static class QuorateConfiguration
     /// <param name="connectionName">The name of the connection string.</param>
     /// <remarks>
     /// Unless the source is optional, loading it throws <see cref="InvalidOperationException"/> if an ACL denies reading one of its znodes.
-    /// In an optional source or a reload, that is logged, and the settings concerned keep their last known values.
+    /// In an optional source or a reload, that is logged, and the settings concerned keep their last known values. A required
+    /// source also keeps its values, with a warning, if <paramref name="path"/> is deleted. To clear the settings, delete its children.
     /// </remarks>
     /// <exception cref="ArgumentException">An option is missing or invalid.</exception>
     public static IConfigurationBuilder AddQuorate(

@@ -21,6 +21,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     private CacheFile? _file;
     private volatile TreeCache? _followed;
     private bool _hasValues;
+    private bool _hasReportedMissingRoot;
     private string[] _loggedDenials = [];
 
     /// <summary>The log for errors while the application runs.</summary>
@@ -53,9 +54,12 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
             return;
         }
         _disposing.Cancel();
-        var remedy = problem is NoAuthException or AuthFailedException
-            ? $"Check {OptionsBinding.Section}:Credential and the ACLs of the settings."
-            : "Check that the servers are reachable, or add these settings as optional.";
+        var remedy = problem switch
+        {
+            NoAuthException or AuthFailedException => $"Check {OptionsBinding.Section}:Credential and the ACLs of the settings.",
+            NoNodeException => "Check the path and create the znode, or add these settings as optional.",
+            _ => "Check that the servers are reachable, or add these settings as optional.",
+        };
         throw new InvalidOperationException(
             $"Cannot read the settings under {path} from '{options.ConnectionString}': {problem.Message} {remedy}", problem);
     }
@@ -69,7 +73,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         var store = new CacheStore(directory, options.ServicesCacheMaxAge, options.Transport?.Time ?? TimeProvider.System);
         return new(store, options.ConnectionString, $"settings {options.ConnectionName} {path}")
         {
-            IsCurrent = () => _followed is { IsCurrent: true },
+            IsCurrent = () => _followed is { IsCurrent: true } cache && !LacksRequiredRoot(cache.Snapshot),
             Report = Log.CacheMessage,
         };
     }
@@ -164,8 +168,27 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         return isFirst;
     }
 
+    /// <summary>A missing root suggests a typo, the wrong cluster or data loss. Settings are cleared by deleting the children.</summary>
+    private bool LacksRequiredRoot(TreeSnapshot snapshot) => !optional && !snapshot.TryGet(path, out _);
+
+    private void ReportMissingRoot()
+    {
+        if (_hasReportedMissingRoot)
+            return;
+        _hasReportedMissingRoot = true;
+        if (!Fail(new NoNodeException(OpCode.GetData, path)))
+            Log.RootMissing();
+    }
+
     private void Take(TreeSnapshot snapshot)
     {
+        if (LacksRequiredRoot(snapshot))
+        {
+            ReportMissingRoot();
+            return;
+        }
+        _hasReportedMissingRoot = false;
+
         // Without a protected setting, the value of an earlier source would apply, such as the one for development.
         string[] denied = [.. snapshot.Denied.Order(StringComparer.Ordinal)];
         if (denied.Length > 0 && !optional && Fail(new NoAuthException(OpCode.GetData, string.Join(", ", denied))))

@@ -29,20 +29,27 @@ internal sealed partial class SettingsLog(string path)
     /// <summary>Logs that the znodes cannot be followed.</summary>
     public void NotFollowed(Exception problem) => Write(problem, Lost, "cannot watch them for changes");
 
-    /// <summary>Logs that an ACL hides a setting. Without a log this also goes to standard error: a log may never be attached.</summary>
-    public void Denied(string znode)
-    {
-        var message = $"The ACL of {znode} does not allow reading it, so its settings are missing or stale. "
-            + $"Check {OptionsBinding.Section}:Credential and the ACL.";
-        if (_logger is null)
-            Console.Error.WriteLine($"Quorate: {message}");
-        _warnings.Enqueue(message);
-        WriteWarnings();
-    }
+    /// <summary>Logs that an ACL hides a setting.</summary>
+    public void Denied(string znode) => WarnOfStaleSettings(
+        $"The ACL of {znode} does not allow reading it, so its settings are missing or stale. "
+        + $"Check {OptionsBinding.Section}:Credential and the ACL.");
+
+    /// <summary>Logs that the root of required settings was found missing after the first load.</summary>
+    public void RootMissing() => WarnOfStaleSettings(
+        $"{path} does not exist. Using the last known values until you create it. To clear the settings, delete only its children.");
 
     /// <summary>Logs that the saved values are in use, or cannot be read or written.</summary>
     public void CacheMessage(string message)
     {
+        _warnings.Enqueue(message);
+        WriteWarnings();
+    }
+
+    /// <summary>Without a log, the warning also goes to standard error: a log may never be attached.</summary>
+    private void WarnOfStaleSettings(string message)
+    {
+        if (_logger is null)
+            Console.Error.WriteLine($"Quorate: {message}");
         _warnings.Enqueue(message);
         WriteWarnings();
     }

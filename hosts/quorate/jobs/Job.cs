@@ -76,7 +76,7 @@ internal sealed class Job : IAsyncDisposable
         await Task.WhenAny(_ready.Task, _guardEnded.Task).WaitAsync(signals.Interrupted);
         if (_guardEnded.Task.IsCompleted)
             throw new StartRefusedException($"Cannot run {command[0]}: its guard process ({_tree.Root}) has exited. Try again.");
-        string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.Path}"] : [];
+        string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.HolderPath}"] : [];
         var deadline = Instant.Never;
         var leaseEnd = Supervisor.Never;
         var hadTerminal = JobControl.ForegroundGroup is > 0 and var group && group == UnixProcess.GroupOf(0);

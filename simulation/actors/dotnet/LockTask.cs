@@ -119,7 +119,7 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
     {
         var computer = Program.Computer;
         var process = computer.Running;
-        var held = new HeldLock(queue, computer.Name, Program.Absolute(lease.Path), new(lease.FencingToken), sharing, Permits)
+        var held = new HeldLock(queue, computer.Name, Program.Absolute(lease.HolderPath), new(lease.FencingToken), sharing, Permits)
         {
             MayAct = _ => computer.Running == process && lease.MayAct,
             Fence = () => computer.Clock.When(lease.Handle.Deadline),
@@ -141,9 +141,13 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
         return held;
     }
 
-    private Task WriteGuarded(HeldLock held, Lease lease)
+    private async Task WriteGuarded(HeldLock held, Lease lease)
     {
         var write = new Request.SetData(ApiPaths.GuardedBy(queue), new GuardedWrite(held.Token, held.Znode).Data);
-        return Commit(lease.Transaction().SetData(Local(write.Path), write.Data), new Request.Check(held.Znode, -1), write);
+        var transaction = lease.Transaction().SetData(Local(write.Path), write.Data);
+        var call = NewCall(new Request.Multi([new Request.Check(held.Znode, -1), write])) with { IsGuarded = true };
+        await Send(
+            call, Patience(), transaction.CommitAsync,
+            results => ApiResults.AnswerOf(ApiResults.WithGuard(ErrorCode.Ok, results), Program.Absolute));
     }
 }

@@ -15,6 +15,9 @@ internal sealed record ApiCall(int Client, string Name, TrueTime At, int FirstOp
     /// <summary>Whether the call has a lasting effect, which <see cref="ApiResults"/> finds in the log under the call's name.</summary>
     public bool IsCounted { get; init; }
 
+    /// <summary>Whether the request is a lease's transaction. It begins with a guard, for which the caller gets no result.</summary>
+    public bool IsGuarded { get; init; }
+
     /// <summary>Whether the API may report an unknown outcome.</summary>
     public bool MayBeUnknown { get; init; }
 

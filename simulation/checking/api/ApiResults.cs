@@ -108,10 +108,7 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
                 Deny(call, $"{problem.GetType().Name}: {problem.Message}");
                 break;
             case TransactionFailedException failed when call.Request is not null:
-                var isCause = failed.Code is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency);
-                if (!isCause || failed.Code != failed.Results[failed.FailedIndex].Error)
-                    Report($"{call} blames operation {failed.FailedIndex} for {failed.Code}, which is not its error.");
-                Answered(call, AnswerOf(failed.Results, absolute));
+                CheckFailedTransaction(call, failed, absolute);
                 break;
             case QuorateException rejection when call.Request is not null:
                 Answered(call, new(rejection.Code, default));
@@ -148,6 +145,10 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         })],
     };
 
+    /// <summary>Returns the results of a lease's transaction as the server has sent them: with that of the guard first.</summary>
+    public static IReadOnlyList<TransactionResult> WithGuard(ErrorCode guard, IReadOnlyList<TransactionResult> results) =>
+        [new(guard, Path: null, Stat: null), .. results];
+
     internal override void EntryCommitted(CommittedEntry entry)
     {
         if (!HasChangedTree(entry) || sessions.Find(entry.Session) is not { Client: var client })
@@ -160,6 +161,21 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         tally.Applied++;
         tally.LastEntry = entry;
         CheckEffects(client, tally);
+    }
+
+    private void CheckFailedTransaction(ApiCall call, TransactionFailedException failed, Func<string, string> absolute)
+    {
+        var results = failed.Results;
+        var blamed = failed.FailedIndex;
+        if (call.IsGuarded)
+        {
+            results = WithGuard(blamed == -1 ? failed.Code : ErrorCode.Ok, results);
+            blamed++;
+        }
+        var isCause = failed.Code is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency);
+        if (!isCause || failed.Code != results.ElementAtOrDefault(blamed).Error)
+            Report($"{call} blames operation {failed.FailedIndex} for {failed.Code}, which is not its error.");
+        Answered(call, AnswerOf(results, absolute));
     }
 
     /// <summary>Returns a reply with its names in order, as the comparison needs them.</summary>

@@ -1,7 +1,7 @@
 namespace Quorate;
 
 /// <summary>Represents the elected leader as seen by other clients.</summary>
-/// <param name="Path">The leader's znode path.</param>
+/// <param name="Path">The leader's <see cref="Lease.HolderPath"/>.</param>
 /// <param name="FencingToken">The leader's <see cref="Lease.FencingToken"/>.</param>
 /// <param name="Data">The leader's <see cref="LeaseOptions.Data"/>, such as its address.</param>
 public sealed record ElectedLeader(string Path, long FencingToken, ReadOnlyMemory<byte> Data);

@@ -5,7 +5,8 @@ namespace Quorate;
 /// <param name="Timestamp">When the last one happened.</param>
 internal sealed record LeaderBackoff(int Failures, long Timestamp)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(32);
 
     /// <summary>How long the candidate waits before it rejoins the election.</summary>

@@ -43,7 +43,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
     /// <param name="lead">
     /// The callback to run as leader. It should run until the leadership's <see cref="Lease.CancellationToken"/> is cancelled. If it
     /// returns before then, the next candidate takes over, and this one rejoins after a backoff of 1 to 32 seconds. That logs a warning,
-    /// with the host's logger or else with <see cref="Trace"/>. If it throws, this method rethrows the exception.
+    /// with the host's logger or else with <see cref="Trace"/>. If it throws, this method rethrows the exception. To hand over
+    /// without a warning, dispose the leadership and return. This candidate then rejoins after one second.
     /// </param>
     /// <param name="cancellationToken">A token to stop the work and withdraw the candidate.</param>
     /// <inheritdoc cref="AcquireLeadershipAsync"/>
@@ -57,7 +58,7 @@ public sealed partial class LeaderElection : IAsyncDisposable
             LeaderBackoff? backoff = null;
             while (true)
             {
-                var hasReturnedEarly = await LeadOnce(lead, cancellationToken).ConfigureAwait(IsSimulated);
+                var hasReturnedEarly = await LeadOnce(lead, LeaderBackoff.FirstPause, cancellationToken).ConfigureAwait(IsSimulated);
                 if (hasReturnedEarly)
                 {
                     backoff = LeaderBackoff.After(backoff, _queue.Sessions.Time);
@@ -96,9 +97,9 @@ public sealed partial class LeaderElection : IAsyncDisposable
 
     /// <summary>
     /// Waits for the leadership, runs the work, and releases the leadership. Returns whether the work returned early: while it could still
-    /// act, so neither after a cancellation nor after a release of its own.
+    /// act, so neither after a cancellation nor after a release of its own. Such a release is followed by the pause.
     /// </summary>
-    internal async Task<bool> LeadOnce(Func<Leadership, ValueTask> lead, CancellationToken stopping)
+    internal async Task<bool> LeadOnce(Func<Leadership, ValueTask> lead, TimeSpan handoverPause, CancellationToken stopping)
     {
         var leadership = await AcquireLeadershipAsync(stopping).ConfigureAwait(IsSimulated);
         await using var releasing = leadership.ConfigureAwait(IsSimulated);
@@ -123,12 +124,15 @@ public sealed partial class LeaderElection : IAsyncDisposable
         }
         if (leadership.Resignation is { } reason && !stopping.IsCancellationRequested)
             throw reason;
+        // Without a pause, candidates that all hand over immediately would flood the cluster with elections.
+        if (HasReleasedItself())
+            await Pause(handoverPause, stopping).ConfigureAwait(IsSimulated);
         return leadership.MayAct;
 
         bool HasReleasedItself()
         {
-            var wasToldToStop = stopping.IsCancellationRequested || _disposing.IsCancellationRequested || leadership.Handle.IsNearDeadline;
-            return leadership is { EndReason: LeaseEndReason.Released, Resignation: null } && !wasToldToStop;
+            var wasToldToStop = stopping.IsCancellationRequested || _disposing.IsCancellationRequested;
+            return leadership is { Handle.StopReason: LeaseEndReason.Released, Resignation: null } && !wasToldToStop;
         }
     }
 

@@ -17,14 +17,20 @@ public abstract class Lease : IAsyncDisposable
     internal ContenderHandle Handle { get; }
 
     /// <summary>
-    /// Gets the fencing token, which is the zxid that created <see cref="Path"/> and is higher than any previous holder's token. It may
-    /// exceed the precision of a <see cref="double"/>, so pass it as a string to languages that parse numbers as doubles, such as
+    /// Gets the fencing token, which is the zxid that created <see cref="HolderPath"/> and is higher than any previous holder's token. It
+    /// may exceed the precision of a <see cref="double"/>, so pass it as a string to languages that parse numbers as doubles, such as
     /// JavaScript.
     /// </summary>
     public long FencingToken => Handle.Token.Value;
 
-    /// <summary>Gets the lease's znode path.</summary>
-    public string Path => Handle.Path;
+    /// <summary>
+    /// Gets the path of the lock or election. It is the same for all holders, so it can name the resource that
+    /// <see cref="FencingToken"/> protects. Only an exclusive lease can fence: a read lock or a semaphore permit cannot.
+    /// </summary>
+    public string Path => Handle.QueuePath;
+
+    /// <summary>Gets the path of this holder's ephemeral znode, a child of <see cref="Path"/>. Deleting it revokes the lease.</summary>
+    public string HolderPath => Handle.HolderPath;
 
     /// <summary>Gets the time remaining on the lease unless the service renews the session, or zero if the lease has ended.</summary>
     public TimeSpan TimeLeft => Handle.MayAct && Handle.Deadline - Handle.Client.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero;

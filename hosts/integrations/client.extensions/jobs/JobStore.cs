@@ -63,7 +63,7 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
         {
             var results = await Retry(() => add(leadership.Transaction()).CommitAsync(cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
-            return results[^1];
+            return results[0];
         }
         catch (TransactionFailedException conflict) when (IsConflict(conflict))
         {
@@ -84,7 +84,7 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
             }
     }
 
-    /// <summary>The first operation of each transaction is the check of the leadership.</summary>
     private static bool IsConflict(TransactionFailedException failure) =>
-        failure is { FailedIndex: > 0, Code: ErrorCode.BadVersion or ErrorCode.NodeExists or ErrorCode.NoNode };
+        failure.FailedIndex != TransactionFailedException.GuardIndex
+        && failure.Code is ErrorCode.BadVersion or ErrorCode.NodeExists or ErrorCode.NoNode;
 }

@@ -38,6 +38,8 @@ public sealed partial class LockDownTests : IAsyncLifetime
     [Fact]
     public async Task Every_recipe_works_and_another_user_can_change_none_of_its_znodes()
     {
+        await using (var setup = As(Billing, "auth::cdrwa"))
+            await setup.CreateAsync("/billing/settings", cancellationToken: Cancel);
         var settings = Guide.Blocks("json").Single().Replace("host1:2181,host2:2181", _server.Endpoint, StringComparison.Ordinal);
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(settings)));
@@ -67,7 +69,8 @@ public sealed partial class LockDownTests : IAsyncLifetime
         await using var view = await billing.Registry.DiscoverAsync("billing", Cancel);
         Assert.Single(view.Instances);
 
-        await AssertProtected("/billing", "/billing/jobs/billing/record", $"/billing{registration.Path}", $"/billing{exclusive.Path}");
+        await AssertProtected(
+            "/billing", "/billing/jobs/billing/record", $"/billing{registration.Path}", $"/billing{exclusive.HolderPath}");
         Assert.True(leadership.MayAct);
         await host.StopAsync(Cancel);
     }
@@ -104,6 +107,22 @@ public sealed partial class LockDownTests : IAsyncLifetime
         await using var view = await intern.Registry.DiscoverAsync("billing", Cancel);
         Assert.Equal(Instance.Endpoint, view.Pick()?.Endpoint);
         await AssertProtected("/services", registration.Path);
+    }
+
+    [Fact]
+    public async Task Users_take_turns_on_a_shared_lock_without_being_in_each_others_default_ACL()
+    {
+        var defaultAcl = Code("Share znodes between applications", "auth:");
+        await using var billing = As(Billing, defaultAcl);
+        await using var intern = As(Intern, defaultAcl);
+        var users = AclText.Parse([$"digest:billing:{Hash(Billing)}:cdrwa", $"digest:intern:{Hash(Intern)}:cdrwa"]);
+        await billing.CreateAsync("/billing/printer", acl: users, cancellationToken: Cancel);
+        var first = await billing.Lock("/billing/printer").AcquireAsync(cancellationToken: Cancel);
+        var waiting = intern.Lock("/billing/printer").AcquireAsync(cancellationToken: Cancel);
+        Assert.Null(await intern.Lock("/billing/printer").TryAcquireAsync(cancellationToken: Cancel));
+        await first.DisposeAsync();
+        await using var second = await waiting;
+        Assert.True(second.FencingToken > first.FencingToken);
     }
 
     [Fact]

@@ -290,6 +290,7 @@ public class EndingTests
         ensemble.Members[0].Restart();
         await First(connection, Cancel).WaitAsync(TestTimeout, Cancel);
         await Task.WhenAll(Begin("second", Cancel)).WaitAsync(TestTimeout, Cancel);
+        await connection.EnsureExistsAsync("/t", Cancel);
         var cache = await connection.OpenTreeCacheAsync("/t", cancellationToken: Cancel);
         using (var given = new CancellationTokenSource())
         {

@@ -31,7 +31,7 @@ public sealed class LeaseTokenTests
                     threads.Add(Thread.CurrentThread.IsThreadPoolThread);
                     unblocked.Task.Wait(TestTimeout);
                 });
-                await client.DeleteAsync(lease.Path, cancellationToken: Cancel);
+                await client.DeleteAsync(lease.HolderPath, cancellationToken: Cancel);
                 await Until(() => lease.EndReason == LeaseEndReason.Deleted && !lease.MayAct);
                 Assert.All(
                     [lease.CancellationToken, lease.Handle.Lost, lease.Handle.Work.Token],
@@ -56,7 +56,7 @@ public sealed class LeaseTokenTests
         var lease = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(lease.CancellationToken);
         var seesLinkedToken = BlockAfterWait(linked.Token, lease.CancellationToken);
-        await client.DeleteAsync(lease.Path, cancellationToken: Cancel);
+        await client.DeleteAsync(lease.HolderPath, cancellationToken: Cancel);
         Assert.True(await seesLinkedToken);
     }
 

@@ -30,7 +30,7 @@ public abstract class RecipeTests : TwoServers
         Assert.True(master.CancellationToken.IsCancellationRequested);
         var next = await waiting;
         Assert.True(next.FencingToken > master.FencingToken);
-        Assert.Equal(next.FencingToken, (await second.ExistsAsync(next.Path, Cancel))!.Value.Czxid.Value);
+        Assert.Equal(next.FencingToken, (await second.ExistsAsync(next.HolderPath, Cancel))!.Value.Czxid.Value);
         Assert.Equal(LeaseEndReason.Released, master.EndReason);
     }
 
@@ -64,6 +64,30 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
+    public async Task All_holders_of_a_lock_have_its_path_and_each_has_its_own_znode()
+    {
+        await using var client = await Connect();
+        var first = await client.Lock("/invoices/7").AcquireAsync(cancellationToken: Cancel);
+        await first.DisposeAsync();
+        await using var second = await client.Lock("/invoices/7").AcquireAsync(cancellationToken: Cancel);
+        Assert.Equal(("/invoices/7", "/invoices/7"), (first.Path, second.Path));
+        Assert.NotEqual(first.HolderPath, second.HolderPath);
+    }
+
+    [Fact]
+    public async Task The_results_of_a_leases_transaction_refer_to_the_callers_operations()
+    {
+        await using var client = await Connect();
+        await using var lease = await client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
+        Assert.Empty(await lease.Transaction().CommitAsync(Cancel));
+        Assert.Equal("/a", Assert.Single(await lease.Transaction().Create("/a").CommitAsync(Cancel)).Path);
+        var failure = await Assert.ThrowsAsync<TransactionFailedException>(
+            () => lease.Transaction().Check("/a").Delete("/missing").CommitAsync(Cancel).AsTask());
+        Assert.Equal((1, "/missing"), (failure.FailedIndex, failure.Path));
+        Assert.Equal([ErrorCode.Ok, ErrorCode.NoNode], failure.Results.Select(static result => result.Error));
+    }
+
+    [Fact]
     public async Task Guarded_writes_of_a_former_holder_are_refused()
     {
         await using var client = await Connect();
@@ -72,11 +96,11 @@ public abstract class RecipeTests : TwoServers
         await using var election = client.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
         await master.Transaction().SetData("/result", "1"u8.ToArray()).CommitAsync(Cancel);
-        await other.DeleteAsync(master.Path, cancellationToken: Cancel);
+        await other.DeleteAsync(master.HolderPath, cancellationToken: Cancel);
         var refused = await Assert.ThrowsAsync<TransactionFailedException>(
             () => master.Transaction().SetData("/result", "2"u8.ToArray()).CommitAsync(Cancel).AsTask());
-        Assert.Equal(0, refused.FailedIndex);
-        Assert.Contains($"{master.Path} is no longer held", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(-1, refused.FailedIndex);
+        Assert.Contains($"{master.HolderPath} is no longer held", refused.Message, StringComparison.Ordinal);
         Assert.Equal("1", Encoding.UTF8.GetString((await other.GetDataAsync("/result", Cancel)).Data));
         await master.CancellationToken.WhenFired();
         Assert.Equal((LeaseEndReason.Deleted, false), (master.EndReason, master.MayAct));

@@ -29,7 +29,7 @@ public sealed class WhoLeadsTests : IDisposable
         var waiting = second.AcquireLeadershipAsync(Cancel).AsTask();
         foreach (var leader in new[] { await observer.GetLeaderAsync(Cancel), (await Next(watch)).Leader })
             Assert.Equal(
-                (leadership.Path, leadership.FencingToken, "first"),
+                (leadership.HolderPath, leadership.FencingToken, "first"),
                 (leader!.Path, leader.FencingToken, Encoding.UTF8.GetString(leader.Data.Span)));
         await leadership.DisposeAsync();
         Assert.Equal((await waiting).FencingToken, (await Next(watch)).Leader!.FencingToken);

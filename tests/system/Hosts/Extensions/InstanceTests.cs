@@ -148,6 +148,8 @@ public sealed class InstanceTests : IDisposable
     {
         var builder = Application();
         builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
+        await using (var setup = new QuorateConnection(_ensemble.ConnectionString))
+            await setup.EnsureExistsAsync("/settings", Cancel);
         builder.Configuration.AddQuorate("/settings", configure: options => options.ConnectionString = _ensemble.ConnectionString);
         await Found(builder);
         Assert.Empty(_log.Complaints);

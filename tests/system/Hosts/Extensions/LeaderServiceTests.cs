@@ -41,6 +41,36 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
+    public async Task A_leader_is_cancelled_before_the_host_stops_any_service_and_keeps_its_lease()
+    {
+        using var host = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        Assert.True(call.Token.IsCancellationRequested);
+        await call.Leadership.Transaction().Create("/checkpoint").CommitAsync(Cancel);
+        call.End.SetResult();
+        await host.StopAsync(Cancel);
+        Assert.Equal(LeaseEndReason.Released, call.Leadership.EndReason);
+        Assert.False(_calls.Reader.TryPeek(out _));
+    }
+
+    [Fact]
+    public async Task A_leader_that_hands_over_rejoins_at_most_once_a_second()
+    {
+        var network = new MemoryTransport(_ensemble);
+        using var host = await Start(network);
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        for (var round = 0; round < 3; round++)
+        {
+            var releasedAt = network.Time.GetTimestamp();
+            await call.Leadership.DisposeAsync();
+            call.End.SetResult();
+            call = await AdvanceToNextCall();
+            Assert.True(network.Time.GetElapsedTime(releasedAt) >= TimeSpan.FromSeconds(1));
+        }
+    }
+
+    [Fact]
     public async Task A_leader_that_is_cut_off_is_cancelled_before_its_deadline_and_leads_again_in_a_new_session()
     {
         var network = new MemoryTransport(_ensemble);
@@ -133,8 +163,8 @@ public sealed class LeaderServiceTests : IDisposable
         if (releases)
             await call.Leadership.DisposeAsync();
         else
-            await host.Services.GetRequiredService<QuorateConnection>().DeleteAsync(call.Leadership.Path, cancellationToken: Cancel);
-        await _calls.Reader.ReadAsync(Cancel);
+            await host.Services.GetRequiredService<QuorateConnection>().DeleteAsync(call.Leadership.HolderPath, cancellationToken: Cancel);
+        await (releases ? AdvanceToNextCall() : _calls.Reader.ReadAsync(Cancel).AsTask());
         Assert.Equal(HealthStatus.Healthy, await HealthOf(host));
         await _log.Has(releases ? "Information: Job has released /job" : "Warning: Job no longer leads /job: its znode", Cancel);
         Assert.Equal(releases ? 0 : 1, _log.All.Count(static line => line.Split(':')[0] is "Warning" or "Error"));
@@ -217,17 +247,17 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_candidate_that_fails_in_a_loop_is_unhealthy_until_it_has_led_for_a_while()
+    public async Task A_candidate_that_fails_in_a_loop_is_degraded_until_it_has_led_for_a_while()
     {
         using var host = await Start();
-        foreach (var (pause, health) in new[] { (1, HealthStatus.Degraded), (2, HealthStatus.Degraded), (4, HealthStatus.Unhealthy) })
+        foreach (var pause in (int[])[1, 2, 4, 8])
         {
             (await AdvanceToNextCall()).End.SetException(new InvalidDataException());
             await _log.Has($"Rejoining the election in {pause} s", Cancel);
-            Assert.Equal(health, await HealthOf(host));
+            Assert.Equal(HealthStatus.Degraded, await HealthOf(host));
         }
         await AdvanceToNextCall();
-        Assert.Equal(HealthStatus.Unhealthy, await HealthOf(host));
+        Assert.Equal(HealthStatus.Degraded, await HealthOf(host));
         _ensemble.Advance(TimeSpan.FromSeconds(33));
         Assert.Equal(HealthStatus.Healthy, await HealthOf(host));
     }

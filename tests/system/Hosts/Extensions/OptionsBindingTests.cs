@@ -1,5 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
@@ -37,6 +39,32 @@ public sealed class OptionsBindingTests
     [Fact]
     public void The_id_in_an_ACL_may_contain_commas() =>
         Assert.Equal([new(Permissions.Read, "x509", "CN=billing,O=shop")], Bind("DefaultAcl=x509:CN=billing,O=shop:r").DefaultAcl);
+
+    [Theory]
+    [InlineData("DefaultAcl=auth::cdrwa,world:anyone:r")]
+    [InlineData("DefaultAcl:0=auth::cdrwa", "DefaultAcl:1=world:anyone:r")]
+    [InlineData("DefaultAcl:0=auth::cdrwa", "DefaultAcl:1:Scheme=world", "DefaultAcl:1:Id=anyone", "DefaultAcl:1:Permissions=Read")]
+    public void The_frameworks_binder_binds_the_ACL(params string[] settings)
+    {
+        var configuration = new ConfigurationBuilder().AddCommandLine(settings).Build();
+        using var services = new ServiceCollection().Configure<QuorateOptions>(configuration).BuildServiceProvider();
+        AclRule[] expected = [.. AclRule.Creator, .. AclRule.ReadOnly];
+        Assert.Equal(expected, configuration.Get<QuorateOptions>()!.DefaultAcl);
+        Assert.Equal(expected, services.GetRequiredService<IOptions<QuorateOptions>>().Value.DefaultAcl);
+    }
+
+    [Theory]
+    [InlineData("DefaultAcl=")]
+    [InlineData("DefaultAcl=Creator")]
+    [InlineData("DefaultAcl:0=Creator")]
+    [InlineData("DefaultAcl:0=world:anyone:r", "DefaultAcl:1=auth:cdrwa")]
+    [InlineData("DefaultAcl:0:Scheme=auth")]
+    public void A_malformed_ACL_is_an_error_with_the_frameworks_binder_too(params string[] settings)
+    {
+        var configuration = new ConfigurationBuilder().AddCommandLine(settings).Build();
+        var failure = Record.Exception(() => configuration.Get<QuorateOptions>()!.Validated());
+        Assert.Contains("DefaultAcl", failure?.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void TLS_is_bound_to_PEM_files()

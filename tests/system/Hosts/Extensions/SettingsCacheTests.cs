@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Quorate.Hosts.Memory;
+using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
@@ -62,6 +63,95 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Required_settings_whose_root_is_missing_fail_to_load_despite_a_saved_copy()
+    {
+        var saved = TempFolder.ReadShared(SavedFile!);
+        await DeleteRoot();
+        using var settings = new ConfigurationManager();
+        var failure = Assert.Throws<InvalidOperationException>(() => settings.AddQuorate("/app", configure: Configure));
+        Assert.Matches("/app.*create the znode", failure.Message);
+        Assert.Equal(saved, TempFolder.ReadShared(SavedFile!));
+    }
+
+    [Fact]
+    public async Task Required_settings_keep_their_values_without_their_root_and_are_cleared_by_an_empty_root()
+    {
+        using var settings = new ConfigurationManager();
+        settings.AddQuorate("/app", configure: options => options.ConnectionString = _ensemble.ConnectionString);
+        var log = new LogLines();
+        SettingsLog.Attach(settings, log);
+        await DeleteRoot();
+        await log.Has("Warning: Settings under /app: /app does not exist", Cancel);
+        Assert.Equal("10", settings["Orders:Limit"]);
+        await _connection.CreateAsync("/app", cancellationToken: Cancel);
+        while (settings["Orders:Limit"] is not null)
+            await Task.Delay(5, Cancel);
+    }
+
+    [Fact]
+    public async Task A_start_from_the_saved_copy_keeps_it_if_the_servers_return_without_the_root()
+    {
+        var saved = TempFolder.ReadShared(SavedFile!);
+        await DeleteRoot();
+        var transport = new MemoryTransport(_ensemble);
+        transport.CutOff();
+        using var settings = new ConfigurationManager();
+        settings.AddQuorate("/app", optional: false, options =>
+        {
+            Configure(options);
+            options.Transport = transport;
+            options.ConnectTimeout = TimeSpan.FromMilliseconds(500);
+        });
+        var log = new LogLines();
+        SettingsLog.Attach(settings, log);
+        transport.Heal();
+        await log.Has("/app does not exist", Cancel);
+        Assert.Equal("10", settings["Orders:Limit"]);
+        Assert.Equal(saved, TempFolder.ReadShared(SavedFile!));
+    }
+
+    [Fact]
+    public async Task The_saved_copy_is_not_redated_while_the_root_is_missing()
+    {
+        using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+        await using var connection = new QuorateConnection(ensemble.ConnectionString);
+        await connection.CreateAsync("/app", cancellationToken: Cancel);
+        using var settings = new ConfigurationManager();
+        settings.AddQuorate("/app", optional: false, options =>
+        {
+            options.ConnectionString = ensemble.ConnectionString;
+            options.Transport = new MemoryTransport(ensemble);
+            options.ServicesCacheDirectory = _folder["manual"];
+        });
+        var log = new LogLines();
+        SettingsLog.Attach(settings, log);
+        var first = SavedAfterNextRefresh();
+        var second = SavedAfterNextRefresh();
+        Assert.NotEqual(first, second);
+        await connection.DeleteAsync("/app", cancellationToken: Cancel);
+        await log.Has("/app does not exist", Cancel);
+        Assert.Equal(second, SavedAfterNextRefresh());
+
+        string SavedAfterNextRefresh()
+        {
+            ensemble.Advance(TimeSpan.FromMinutes(11));
+            return TempFolder.ReadShared(Directory.GetFiles(_folder["manual"], "*.json").Single());
+        }
+    }
+
+    [Fact]
+    public async Task Optional_settings_are_cleared_when_their_root_is_deleted()
+    {
+        using var settings = new ConfigurationManager();
+        settings.AddQuorate("/app", optional: true, options => options.ConnectionString = _ensemble.ConnectionString);
+        while (settings["Orders:Limit"] is null)
+            await Task.Delay(5, Cancel);
+        await DeleteRoot();
+        while (settings["Orders:Limit"] is not null)
+            await Task.Delay(5, Cancel);
+    }
+
+    [Fact]
     public void Settings_of_another_path_or_from_a_corrupt_file_are_not_used()
     {
         Assert.Throws<InvalidOperationException>(() => StartCutOff("/other", optional: false));
@@ -97,6 +187,9 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         Assert.Equal(0, (await Script.Run(new("chown", ["12345", SavedFile!]), Cancel)).Exit);
         Assert.Throws<InvalidOperationException>(() => StartCutOff("/app", optional: false));
     }
+
+    private async Task DeleteRoot() =>
+        await _connection.Transaction().Delete("/app/Orders/Limit").Delete("/app/Orders").Delete("/app").CommitAsync(Cancel);
 
     private void Configure(QuorateOptions options) =>
         (options.ConnectionString, options.ServicesCacheDirectory) = (_ensemble.ConnectionString, Cache);

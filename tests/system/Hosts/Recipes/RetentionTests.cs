@@ -98,7 +98,11 @@ public sealed class RetentionTests : IAsyncDisposable
             .AddQuorateServiceEndpointProvider()
             .AddQuorateServiceInstance(static _ => new() { Service = "own", Id = "1", Endpoint = new("http://10.255.0.1") });
         if (use == "configuration")
+        {
+            await using var setup = new QuorateConnection(_ensemble.ConnectionString);
+            await setup.EnsureExistsAsync("/settings", Cancel);
             builder.Configuration.AddQuorate("/settings", configure: options => options.Transport = _transport);
+        }
         if (use == "leader service")
             builder.Services.AddLeaderService<Leader>("/leader");
         if (use == "scheduled job")

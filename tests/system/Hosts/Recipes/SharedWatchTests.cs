@@ -60,8 +60,8 @@ public sealed class SharedWatchTests : IAsyncLifetime
     public async Task A_holder_still_learns_that_its_znode_is_deleted()
     {
         await using var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
-        (await Watch(lease.Path)).Dispose();
-        await _client.DeleteAsync(lease.Path, cancellationToken: Cancel);
+        (await Watch(lease.HolderPath)).Dispose();
+        await _client.DeleteAsync(lease.HolderPath, cancellationToken: Cancel);
         Assert.Equal(LeaseEndReason.Deleted, lease.EndReason);
     }
 

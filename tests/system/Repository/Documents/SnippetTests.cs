@@ -66,12 +66,43 @@ public sealed partial class SnippetTests
         Assert.Equal((1, now), (attempt.Record.Pending!.Attempts, attempt.Record.Through));
     }
 
+    [Fact]
+    public async Task The_EF_Core_example_loses_no_payment_with_two_callers()
+    {
+        const string TwoCallers = """
+            builder.Services.AddDbContextFactory<BillingContext>(options => options
+                .UseSqlite("Data Source=billing.db").AddInterceptors(new FencingInterceptor(SqlFence.Sqlite)));
+            var factory = builder.Build().Services.GetRequiredService<IDbContextFactory<BillingContext>>();
+            var unfenced = new BillingContext(new DbContextOptionsBuilder<BillingContext>().UseSqlite("Data Source=billing.db").Options);
+            unfenced.Database.EnsureCreated();
+            unfenced.Database.ExecuteSqlRaw(SqlFence.Sqlite.CreateTableSql);
+            unfenced.Add(new Invoice { Id = 7 });
+            unfenced.SaveChanges();
+            await Task.WhenAll(Task.Run(PayRepeatedly), Task.Run(PayRepeatedly));
+            Console.WriteLine($"Paid {unfenced.Invoices.AsNoTracking().Single().Paid:0}");
+
+            async Task PayRepeatedly()
+            {
+                await using var caller = new QuorateConnection("127.0.0.1:2181");
+                for (var i = 0; i < 20; i++)
+                    await new Payments(caller, factory).Pay(7, 1);
+            }
+            """;
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, Cancel);
+        var example = MarkdownFile.Of("hosts/docs/dotnet/fencing.md").Snippets
+            .Single(static snippet => snippet.Contains("class Payments", StringComparison.Ordinal));
+        Assert.Contains("Paid 40", await SnippetProcess.Run(Snippet.Complete($"{TwoCallers}\n{example}"), server.Port, Cancel));
+    }
+
     [Theory(Timeout = 300_000), MemberData(nameof(PackagePages))]
     public async Task Snippets_of_package_pages_run(string document)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder.Path, cancel);
+        await using (var setup = new QuorateConnection($"127.0.0.1:{server.Port}"))
+            await setup.EnsureExistsAsync("/config/orders", cancel);   // the root of one page's required settings
         foreach (var snippet in MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
         {
             var program = Snippet.Complete(snippet.Replace("seeds: 100", "seeds: 2", StringComparison.Ordinal));

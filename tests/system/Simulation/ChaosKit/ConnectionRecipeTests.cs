@@ -118,7 +118,7 @@ public class ConnectionRecipeTests
             {
                 var connection = new QuorateConnection(computer.Options(ensemble));
                 var lease = await connection.Lock("/lock").AcquireAsync();
-                holders.Add(Encoding.UTF8.GetString((await connection.GetDataAsync(lease.Path)).Data));
+                holders.Add(Encoding.UTF8.GetString((await connection.GetDataAsync(lease.HolderPath)).Data));
             });
             await world.StormAsync(Faults.All, TimeSpan.FromMinutes(1));
         });
