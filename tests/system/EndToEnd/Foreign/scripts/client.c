@@ -288,6 +288,7 @@ int main(int argc, char **argv) {
     CHECK(pipe(go) == 0);
     pid_t child = fork();
     if (child == 0) {
+        close(go[1]); /* so that the child exits if its parent fails */
         CHECK(read(go[0], &x, 1) == 1);
         doomed_child(go[0], told[1]);
     }
