@@ -6,18 +6,12 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
     private readonly Lock _gate = new();
     private readonly List<Link> _links = [];
     private bool _isCut;
+    private long _bytesReceived;
 
     internal override TimeProvider Time => inner.Time;
 
     /// <summary>The bytes that the servers have sent since the last <see cref="Cut"/>.</summary>
-    public long BytesReceived
-    {
-        get
-        {
-            lock (_gate)
-                return _links.Sum(static link => link.BytesReceived);
-        }
-    }
+    public long BytesReceived => Interlocked.Read(ref _bytesReceived);
 
     internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
@@ -28,9 +22,9 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
                 _ = Task.Run(() => owner.Closed("cut"));
                 return new NoLink();
             }
-            var link = new Link(owner);
-            link.Inner = inner.Connect(server, link);
+            var link = new Link(this, owner);
             _links.Add(link);
+            link.Inner = inner.Connect(server, link);
             return link;
         }
     }
@@ -47,12 +41,20 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
         }
         foreach (var link in links)
             link.Break();
+        Interlocked.Exchange(ref _bytesReceived, 0);
     }
 
     public void Heal()
     {
         lock (_gate)
             _isCut = false;
+    }
+
+    /// <summary>A closed link would retain its whole session, which <see cref="RetentionTests"/> would blame on the client.</summary>
+    private void Forget(Link link)
+    {
+        lock (_gate)
+            _links.Remove(link);
     }
 
     private sealed class NoLink : IClientLink
@@ -62,13 +64,11 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
         public void Close() { }
     }
 
-    private sealed class Link(ILinkOwner owner) : IClientLink, ILinkOwner
+    private sealed class Link(BreakableTransport transport, ILinkOwner owner) : IClientLink, ILinkOwner
     {
         private volatile bool _isBroken;
 
         public IClientLink? Inner { get; set; }
-
-        public long BytesReceived { get; private set; }
 
         public void Break()
         {
@@ -83,7 +83,11 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
                 Inner!.Send(bytes);
         }
 
-        public void Close() => Inner!.Close();
+        public void Close()
+        {
+            transport.Forget(this);
+            Inner!.Close();
+        }
 
         public void Opened()
         {
@@ -93,13 +97,15 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
 
         public void Received(ReadOnlySpan<byte> bytes)
         {
-            BytesReceived += bytes.Length;
-            if (!_isBroken)
-                owner.Received(bytes);
+            if (_isBroken)
+                return;
+            Interlocked.Add(ref transport._bytesReceived, bytes.Length);
+            owner.Received(bytes);
         }
 
         public void Closed(string reason)
         {
+            transport.Forget(this);
             if (!_isBroken)
                 owner.Closed(reason);
         }
