@@ -10,9 +10,6 @@ internal sealed class AclConverter(Type type) : TypeConverter
     /// <summary>Registers the converter. The binder ignores attributes on a property, and the list type is not ours to annotate.</summary>
     public static void Register()
     {
-        // Native programs use a generated binder, which ignores converters. This lets their compiler remove TypeDescriptor.
-        if (!RuntimeFeature.IsDynamicCodeSupported)
-            return;
         var converter = new TypeConverterAttribute(typeof(AclConverter));
         TypeDescriptor.AddAttributes(typeof(IReadOnlyList<AclRule>), converter);
         TypeDescriptor.AddAttributes(typeof(AclRule), converter);

@@ -5,7 +5,7 @@ namespace Quorate;
 
 /// <summary>
 /// Binds <see cref="QuorateOptions"/> to configuration. The framework's binder would leave out certificates without an
-/// error, and its generated form would also leave out ACLs.
+/// error, and its generated form does not compile for these options.
 /// </summary>
 internal static class OptionsBinding
 {
