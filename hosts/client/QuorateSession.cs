@@ -295,7 +295,8 @@ public sealed partial class QuorateSession
             return;
         if (!_options.CreateChroot)
             throw new ArgumentException(
-                $"The chroot {_servers.Chroot} of '{_servers}' does not exist. Create it, or let the client do it: CreateChroot = true.");
+                $"The chroot {_servers.Chroot} of '{_servers}' does not exist. Create it, or let the client do it: CreateChroot = true.",
+                new NoNodeException(OpCode.Exists, _servers.Chroot));
         await CreateAncestors("", _servers.Chroot, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
     }
 

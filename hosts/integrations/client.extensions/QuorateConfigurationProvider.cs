@@ -21,7 +21,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     private CacheFile? _file;
     private volatile TreeCache? _followed;
     private bool _hasValues;
-    private bool _hasReportedMissingRoot;
+    private volatile bool _hasReportedMissingRoot;
     private string[] _loggedDenials = [];
 
     /// <summary>The log for errors while the application runs.</summary>
@@ -119,13 +119,10 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         try
         {
-            var connection = new QuorateConnection(options);
+            // Creating the chroot would turn a missing root into empty settings.
+            var connection = new QuorateConnection(optional ? options : options with { CreateChroot = false });
             await using var disposingConnection = connection.ConfigureAwait(false);
-            connection.AttemptFailed += problem =>
-            {
-                if (!Fail(problem) && problem is AuthFailedException)
-                    Log.NotFollowed(problem);
-            };
+            connection.AttemptFailed += ReportFailedAttempt;
             while (true)
             {
                 await FollowOn(connection).ConfigureAwait(false);
@@ -140,6 +137,14 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         {
             _file?.Dispose();
         }
+    }
+
+    private void ReportFailedAttempt(Exception problem)
+    {
+        if (!optional && problem is ArgumentException { InnerException: NoNodeException { Path: { } chroot } })
+            ReportMissingRoot(chroot);
+        else if (!Fail(problem) && problem is AuthFailedException)
+            Log.NotFollowed(problem);
     }
 
     /// <summary>Follows the znodes until an error occurs.</summary>
@@ -171,20 +176,20 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     /// <summary>A missing root suggests a typo, the wrong cluster or data loss. Settings are cleared by deleting the children.</summary>
     private bool LacksRequiredRoot(TreeSnapshot snapshot) => !optional && !snapshot.TryGet(path, out _);
 
-    private void ReportMissingRoot()
+    private void ReportMissingRoot(string znode)
     {
         if (_hasReportedMissingRoot)
             return;
         _hasReportedMissingRoot = true;
-        if (!Fail(new NoNodeException(OpCode.GetData, path)))
-            Log.RootMissing();
+        if (!Fail(new NoNodeException(OpCode.GetData, znode)))
+            Log.RootMissing(znode);
     }
 
     private void Take(TreeSnapshot snapshot)
     {
         if (LacksRequiredRoot(snapshot))
         {
-            ReportMissingRoot();
+            ReportMissingRoot(path);
             return;
         }
         _hasReportedMissingRoot = false;

@@ -34,9 +34,9 @@ internal sealed partial class SettingsLog(string path)
         $"The ACL of {znode} does not allow reading it, so its settings are missing or stale. "
         + $"Check {OptionsBinding.Section}:Credential and the ACL.");
 
-    /// <summary>Logs that the root of required settings was found missing after the first load.</summary>
-    public void RootMissing() => WarnOfStaleSettings(
-        $"{path} does not exist. Using the last known values until you create it. To clear the settings, delete only its children.");
+    /// <summary>Logs that the root of required settings, or their chroot, was found missing after the first load.</summary>
+    public void RootMissing(string znode) => WarnOfStaleSettings(
+        $"{znode} does not exist. Using the last known values until you create it. To clear the settings, delete only its children.");
 
     /// <summary>Logs that the saved values are in use, or cannot be read or written.</summary>
     public void CacheMessage(string message)

@@ -110,6 +110,49 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         Assert.Equal(saved, TempFolder.ReadShared(SavedFile!));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Required_settings_do_not_create_a_missing_chroot(bool createChroot)
+    {
+        using var settings = new ConfigurationManager();
+        var failure = Assert.Throws<InvalidOperationException>(() => settings.AddQuorate("/", optional: false, options =>
+        {
+            options.ConnectionString = $"{_ensemble.ConnectionString}/typo";
+            options.CreateChroot = createChroot;
+        }));
+        Assert.Matches("/typo.*create the znode", failure.Message);
+    }
+
+    [Fact]
+    public async Task A_start_from_the_saved_copy_warns_if_the_servers_return_without_the_chroot()
+    {
+        var servers = $"{_ensemble.ConnectionString}/app";
+        File.Delete(SavedFile!);
+        using (var first = new ConfigurationManager())
+            first.AddQuorate("/Orders", configure: ConfigureChroot);
+        while (SavedFile is null)
+            await Task.Delay(5, Cancel);
+        await DeleteRoot();
+
+        var transport = new MemoryTransport(_ensemble);
+        transport.CutOff();
+        using var settings = new ConfigurationManager();
+        settings.AddQuorate("/Orders", optional: false, options =>
+        {
+            ConfigureChroot(options);
+            options.Transport = transport;
+            options.ConnectTimeout = TimeSpan.FromMilliseconds(500);
+        });
+        var log = new LogLines();
+        SettingsLog.Attach(settings, log);
+        transport.Heal();
+        await log.Has("Warning: Settings under /Orders: /app does not exist", Cancel);
+        Assert.Equal("10", settings["Limit"]);
+
+        void ConfigureChroot(QuorateOptions options) => (options.ConnectionString, options.ServicesCacheDirectory) = (servers, Cache);
+    }
+
     [Fact]
     public async Task The_saved_copy_is_not_redated_while_the_root_is_missing()
     {
