@@ -1,8 +1,10 @@
+using Quorate.Simulation;
+using Quorate.Simulation.Drawing;
 using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>The commands of simulation/stale-master.md, and their diagrams in Chromium.</summary>
+/// <summary>The diagrams of simulated runs in Chromium, including those of simulation/stale-master.md.</summary>
 [Slow]
 public sealed class DiagramTests : IDisposable
 {
@@ -39,6 +41,29 @@ public sealed class DiagramTests : IDisposable
         await browser.Press("Tab", Cancel);
         await browser.Press("Enter", Cancel);
         await browser.Until($"{EventsInView}.startsWith('Warm-up')", Cancel);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_lost_connection_is_not_shown_as_an_expired_session()
+    {
+        Tools.NeedChromium();
+        var cancel = TestContext.Current.CancellationToken;
+        var scenario = ScenarioText.Parse("""
+            client 1 workload=writer think=500ms session=10s
+            client 2 workload=writer think=500ms session=2s
+            warm-up 2s
+            storm 12s
+            at 3s pause c2 for 5s
+            at 10s kill 1,2,3 for 100ms
+            """);
+        var (page, _) = SpaceTimeDiagram.Draw(scenario, violation: null, "quorate simulate");
+        var file = _folder.Write("run.html", page);
+
+        await using var browser = await Browser.Open(new Uri(file).AbsoluteUri, _folder["browser"], cancel);
+        await browser.Until("document.querySelector('#story li') !== null", cancel);
+        var story = await browser.Evaluate("document.querySelector('#story').textContent", cancel);
+        Assert.DoesNotMatch(@"Client 1 learns that session \S+ expired", story);
+        Assert.Matches(@"Client 2 learns that session \S+ expired", story);
     }
 
     /// <summary>Runs the guide's command that draws a page, checks the output that the guide quotes, and opens the page.</summary>
