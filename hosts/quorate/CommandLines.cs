@@ -40,7 +40,7 @@ internal static class CommandLines
             && parsed.UnmatchedTokens.FirstOrDefault(token => verb.Options.Any(it => it.Name == token.Split('=')[0])) is { } early
             && parsed.Tokens.TakeWhile(it => it.Value != early).All(it => it.Value != verb.Name))
             return Fail($"{early.Split('=')[0]} is an option for {verb.Name}. Put it after the command name.", FailureOf(parsed, Refused));
-        if (parsed.Action is ParseErrorAction && UnknownWords.Describe(parsed) is { } unknown)
+        if (parsed.Action is ParseErrorAction or Help && UnknownWords.Describe(parsed) is { } unknown)
             return Fail(unknown, FailureOf(parsed, Refused));
         try
         {

@@ -6,6 +6,8 @@ internal static class UnknownWords
     /// <summary>A shorter word is one typo away from too many names.</summary>
     private const int SuggestedLengthMin = 3;
 
+    private static string HelpCommand => SessionOptions.Shared is null ? $"quorate {Help.Name}" : Help.Name;
+
     /// <summary>Describes the first word that the parser did not match. Returns null if the parser's own message is enough.</summary>
     public static string? Describe(ParseResult parsed)
     {
@@ -16,7 +18,7 @@ internal static class UnknownWords
         foreach (var token in parsed.Tokens.TakeWhile(token => token.Value != word))
             command = command.Subcommands.FirstOrDefault(verb => verb.Name == token.Value) ?? command;
         if (word.StartsWith('-'))
-            return DescribeOption(command, word.Split('=')[0]);
+            return parsed.Action is Help ? null : DescribeOption(command, word.Split('=')[0]);
         var isUnknownCommand = command.Subcommands.Count > 0 && command.Subcommands.All(verb => verb.Name != word);
         return isUnknownCommand ? DescribeCommand(command, word) : null;
     }
@@ -25,11 +27,15 @@ internal static class UnknownWords
     {
         var prefix = parent is RootCommand ? "" : $"{parent.Name} ";
         var suggestion = FindLikely(parent.Subcommands, word) is { } name ? $" Did you mean {prefix}{name}?" : "";
-        return $"Unknown command: {prefix}{word}.{suggestion} See: quorate help {prefix}".TrimEnd();
+        return $"Unknown command: {prefix}{word}.{suggestion} See: {HelpCommand} {prefix}".TrimEnd();
     }
 
-    private static string? DescribeOption(Command command, string word) =>
-        FindLikely(command.Options, word) is { } name ? $"Unknown option: {word}. Did you mean {name}?" : null;
+    private static string? DescribeOption(Command command, string word)
+    {
+        if (FindLikely(command.Options, word) is { } name)
+            return $"Unknown option: {word}. Did you mean {name}?";
+        return command is RootCommand ? $"Expected a command, but found the option {word}. See: {HelpCommand}" : null;
+    }
 
     private static string? FindLikely(IEnumerable<Symbol> symbols, string word)
     {

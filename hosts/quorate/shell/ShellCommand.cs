@@ -74,6 +74,10 @@ internal static partial class ShellCommand
                     "quorate: the terminal may have truncated the line, so it did not run. Paste it again with a trailing space.");
             else if (words is ["addauth", var scheme, var credential])
                 await AddAuth(SessionOptions.Shared, scheme, credential);
+            else if (words is ["addauth", ..])
+                await Console.Error.WriteLineAsync("quorate: addauth takes a scheme and a credential: addauth digest user:password");
+            else if (words is [Quit or "exit", ..])
+                await Console.Error.WriteLineAsync($"quorate: {words[0]} takes no arguments.");
             else if (words is [Help.Name, "addauth" or Quit or "exit"])
                 await RunLine(root, [Help.Name], ofShell: []);   // only the list describes these words
             else if (words.Length > 0)

@@ -95,6 +95,23 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_shell_distinguishes_unknown_commands_from_its_own_with_wrong_arguments()
+    {
+        var start = Tools.StartOf(QuorateProcess.CommandFile(), ["shell", "--server", _server.Endpoint]);
+        start.RedirectStandardInput = true;
+        start.RedirectStandardError = true;
+        using var shell = Process.Start(start)!;
+        await shell.StandardInput.WriteAsync("rm /a\naddauth user:secret\nexit 0\n");
+        shell.StandardInput.Close();
+        var errors = await shell.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
+        Assert.Equal("""
+            quorate: Unknown command: rm. See: help
+            quorate: addauth takes a scheme and a credential: addauth digest user:password
+            quorate: exit takes no arguments.
+            """, errors.TrimEnd(), ignoreLineEndingDifferences: true);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task The_shell_keeps_the_quotes_in_data_and_skips_comments()
     {
         var cancel = TestContext.Current.CancellationToken;
