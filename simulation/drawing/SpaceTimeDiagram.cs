@@ -31,7 +31,9 @@ internal static class SpaceTimeDiagram
     {
         var diagramData = new DiagramData(Begin(scenario, violation, from), isNewest: violation is { Wait: null } && from is null);
         var outcome = run(diagramData);
-        var takeover = violation is null && from is null ? LockTakeover.FirstOf(diagramData) : null;
+        // Expectations are checked when the run is over, so there is nothing to see at the time of that violation.
+        var prefersTakeover = violation is null or { Checker: nameof(Expectations) };
+        var takeover = prefersTakeover && from is null ? LockTakeover.FirstOf(diagramData) : null;
         if (takeover is not null && (takeover.At < diagramData.Window.From || takeover.At > diagramData.Window.To))
         {
             // A page holds only some of a busy run's messages, and the time of the takeover was unknown until now.

@@ -137,6 +137,23 @@ public class DrawingTests
         Assert.Equal(busyClient is "", from < 2_000_000);
     }
 
+    [Fact]
+    public void The_page_of_a_missed_expectation_opens_at_the_first_takeover()
+    {
+        var scenario = ScenarioText.Parse("""
+            client 1 workload=naive think=200ms session=4s
+            client 2 workload=naive think=200ms session=4s
+            storm 15s
+            at 5s cut holder | others for 8s
+            expect overlaps none
+            """);
+        var violation = Outcome.Of(scenario).Violation;
+        Assert.NotNull(violation);
+        var (page, _) = SpaceTimeDiagram.Draw(scenario, violation, Command);
+        using var run = JsonDocument.Parse(Between(page, "<script id=\"run\" type=\"application/json\">", "</script>"));
+        Assert.InRange(run.RootElement.GetProperty("takeover").GetProperty("at").GetInt64(), 5_000_000, 13_000_000);
+    }
+
     private static string Between(string text, string before, string behind)
     {
         var begin = text.IndexOf(before, StringComparison.Ordinal) + before.Length;
