@@ -82,7 +82,7 @@ internal sealed record Expectation(string What, long Least, long Most = long.Max
     /// <summary>Returns the text used in scenarios: elections 2 (or more), elections 1..3, expirations none.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{What} ") + (Least, Most) switch
     {
-        (_, long.MaxValue) => Least.ToString(CultureInfo.InvariantCulture),
+        (not 0, long.MaxValue) => Least.ToString(CultureInfo.InvariantCulture),
         (0, 0) => "none",
         _ => string.Create(CultureInfo.InvariantCulture, $"{Least}..{Most}"),
     };
@@ -91,7 +91,8 @@ internal sealed record Expectation(string What, long Least, long Most = long.Max
 
     internal static Expectation Parse(string what, string count) => count.Split("..") switch
     {
-        ["none"] => new(what, 0, 0),
+        // Any other single number is a minimum, but "0 or more" could never fail.
+        ["none" or "0"] => new(what, 0, 0),
         [var least] => new(what, ScenarioValueText.ParseNumber(least)),
         [var least, var most] => new(what, ScenarioValueText.ParseNumber(least), ScenarioValueText.ParseNumber(most)),
         _ => throw new FormatException($"'{count}' is not a count, such as 2, 1..3 or none"),

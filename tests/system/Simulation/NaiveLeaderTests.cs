@@ -25,7 +25,7 @@ public sealed class NaiveLeaderTests
     }
 
     [Theory]
-    [InlineData("none", "Expectations"), InlineData("1", null)]
+    [InlineData("none", "Expectations"), InlineData("0", "Expectations"), InlineData("1", null)]
     public void Expect_counts_overlaps_of_naive_leaders(string count, string? checker) =>
         Assert.Equal(checker, Run($"{Cut}\nexpect overlaps {count}").Violation?.Checker);
 
