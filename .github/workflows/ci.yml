@@ -14,7 +14,7 @@ jobs:
     container:
       image: buildpack-deps:bookworm-scm
       options: --privileged --init --volume /dev:/dev
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup

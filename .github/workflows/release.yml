@@ -15,7 +15,7 @@ jobs:
     container:
       image: buildpack-deps:bookworm-scm
       options: --privileged --init --volume /dev:/dev
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
