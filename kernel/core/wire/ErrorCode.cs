@@ -52,7 +52,7 @@ public enum ErrorCode
     NotReadOnly = -119,
     /// <summary>A local session cannot create ephemeral znodes.</summary>
     EphemeralOnLocalSession = -120,
-    /// <summary>The exception that is thrown when a watch does not exist.</summary>
+    /// <summary>The watch does not exist.</summary>
     NoWatcher = -121,
     /// <summary>Reconfiguration is disabled.</summary>
     ReconfigDisabled = -123,
