@@ -35,7 +35,7 @@ internal sealed class Front
         Replies = new(machine.Tree, limits);
         _authentication = new(settings, limits, Connections, Statistics, audit);
         Budget = new(settings, limits, Connections, _authentication, _watchTable, Replies);
-        TouchReports = new(incarnation);
+        TouchReports = new(incarnation, Connections.IsReplaced);
         Touches = new(replication, machine, Expiry, TouchReports);
         _throttle = new(settings, limits, Connections, Touches);
         _writeWindow = new(limits.WriteWindowFloor, members: Math.Max(1, settings.Ensemble.Count));

@@ -64,6 +64,9 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>Finds the connection of a session on this server; null if there is none.</summary>
     public Connection? FindBySession(SessionId session) => _bySession.GetValueOrDefault(session);
 
+    /// <summary>Returns whether a connection is closed, and its session has another connection to this server.</summary>
+    public bool IsReplaced(Connection connection) => connection.IsGone && _bySession.ContainsKey(connection.Session);
+
     /// <summary>Adds a connection; returns null if there are too many.</summary>
     public Connection? Open(ConnectionId id, ReadOnlySpan<byte> endpoint, Instant handshakeDeadline)
     {

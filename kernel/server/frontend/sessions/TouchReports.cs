@@ -24,7 +24,12 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// their ids (8 each), and up to its end the ids of the sessions whose touches do not count yet (8 each).
 /// </para>
 /// </remarks>
-internal sealed class TouchReports(Incarnation incarnation)
+/// <param name="incarnation">This start of the member.</param>
+/// <param name="isReplaced">
+/// Whether a connection's session has a newer connection to this member. Such a connection is not reported: the leader would refuse its
+/// attachment, and the refusal names only the session.
+/// </param>
+internal sealed class TouchReports(Incarnation incarnation, Predicate<Connection> isReplaced)
 {
     public const int HeaderLength = 12, ReportLength = 13, ResponseLength = 20;
 
@@ -70,7 +75,7 @@ internal sealed class TouchReports(Incarnation incarnation)
     public bool Write(Arena to, ulong round, int atMost, Instant now)
     {
         Invariant.Holds(Outstanding > 0 || _underWay.Count == 0);
-        RemoveClosed(_heard);
+        _heard.RemoveAll(isReplaced);
         var count = Math.Min(_heard.Count, atMost);
         // Rounds of sessions that wait for the next report cannot be separated from the others. So this report confirms no round.
         var confirmedRound = count == _heard.Count ? round : 0;
@@ -94,12 +99,13 @@ internal sealed class TouchReports(Incarnation incarnation)
     {
         Invariant.Holds(Outstanding == 1);
         RemoveClosed(_underWay);
-        RemoveClosed(_heard);
+        _heard.RemoveAll(isReplaced);
         _outstanding[0] = (Number, Round, _underWay.Count, _outstanding[0].FirstSentAt, now);
         Encode(to, 0, Math.Min(_underWay.Count + _heard.Count, atMost));
+        RemoveClosed(_heard);
     }
 
-    // The session may be attached to another connection now. Then the leader would refuse the former attachment, and with it the session.
+    // The last touch of a closed connection is sent at most once. Repeated or long delayed, it would keep a dead client's session alive.
     private static void RemoveClosed(List<Connection> connections) => connections.RemoveAll(static connection => connection.IsGone);
 
     private void Encode(Arena to, int from, int count)
@@ -142,6 +148,7 @@ internal sealed class TouchReports(Incarnation incarnation)
             if (!connection.IsGone)
                 KeepAlive(connection);
         _underWay.Clear();
+        RemoveClosed(_heard);
     }
 
     /// <summary>Decodes a report; returns false if it is malformed. Clears <paramref name="into"/> first.</summary>

@@ -8,20 +8,36 @@ public class TouchReportsTests
 {
     private static readonly SessionId Session = new(0x1_0000_0007);
 
-    private readonly TouchReports _reports = new(new(1, 1));
+    private readonly TouchReports _reports = new(new(1, 1), IsReplaced);
     private readonly Arena _bytes = new();
 
     [Fact]
-    public void A_closed_connection_is_not_reported_because_its_session_may_use_another()
+    public void A_closed_connection_is_not_reported_if_its_session_uses_another()
     {
         var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);
         former.MarkGone();
         _reports.Heard(present);
-        _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
-        var reports = new List<TouchReport>();
-        Assert.True(TouchReports.TryRead(_bytes.Written, out _, reports));
-        Assert.Equal(5u, Assert.Single(reports).Attachment);
+        Assert.Equal(5u, Assert.Single(SendReport()).Attachment);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void The_last_touch_of_a_closed_connection_is_sent_once(bool isFirstSentInCopy)
+    {
+        if (isFirstSentInCopy)
+            SendReport();
+        HearFromClosingConnection();
+        Assert.Single(SendReport());
+        Assert.Empty(SendReport());
+    }
+
+    [Fact]
+    public void The_last_touch_of_a_closed_connection_is_not_kept_for_the_next_leader()
+    {
+        HearFromClosingConnection();
+        _reports.GiveUp();
+        Assert.Empty(SendReport());
     }
 
     [Fact]
@@ -45,12 +61,34 @@ public class TouchReportsTests
     [InlineData(2, 1)]
     public void Two_runs_of_a_member_never_use_the_same_number_for_a_report(ulong diskId, uint starts)
     {
-        var former = new TouchReports(new(1, 1));
-        var present = new TouchReports(new(diskId, starts));
+        var former = new TouchReports(new(1, 1), IsReplaced);
+        var present = new TouchReports(new(diskId, starts), IsReplaced);
         former.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
         present.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
         Assert.NotEqual(former.Number, present.Number);
     }
+
+    private void HearFromClosingConnection()
+    {
+        var connection = Carrying(attachment: 5);
+        _reports.Heard(connection);
+        connection.MarkGone();
+    }
+
+    /// <summary>Writes a report, or repeats the outstanding one. Returns its touches.</summary>
+    private List<TouchReport> SendReport()
+    {
+        _bytes.Clear();
+        if (_reports.Outstanding == 0)
+            _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
+        else
+            _reports.Repeat(_bytes, atMost: 10, Instant.Origin);
+        var touches = new List<TouchReport>();
+        Assert.True(TouchReports.TryRead(_bytes.Written, out _, touches));
+        return touches;
+    }
+
+    private static bool IsReplaced(Connection connection) => connection is { IsGone: true, Attachment: 4 };
 
     private static Connection Carrying(uint attachment)
     {

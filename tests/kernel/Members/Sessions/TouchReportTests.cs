@@ -38,6 +38,23 @@ public class TouchReportTests
     }
 
     [Fact]
+    public void A_read_at_a_follower_renews_the_session_although_its_connection_closes_before_the_next_report()
+    {
+        var world = World(new());
+        world.Elect(1);
+        world.Connect("client", 2);
+        world.Connect("other", 2);
+        world.Run(SessionTimeout / 3);
+        world.Client("other").Get("/");            // the next report is due a heartbeat interval after this one
+        world.Client("client").Get("/");
+        world.Client("client").Close();
+        world.Run(SessionTimeout - Second);
+        Assert.True(IsOpen(world, "client"));
+        world.Run(2 * Second);
+        Assert.False(IsOpen(world, "client"));
+    }
+
+    [Fact]
     public void Later_touches_reach_the_leader_while_all_answers_to_reports_are_lost()
     {
         var world = World(SlowElections with { MinSessionTimeout = SessionTimeout });

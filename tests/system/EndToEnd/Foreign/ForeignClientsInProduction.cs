@@ -14,7 +14,6 @@ public sealed class ForeignClientsInProduction(ProductionCluster cluster) : Fore
         {
             ["TLS_FOLDER"] = cluster.Authority.Folder,
             ["CLOSED_CLUSTER"] = "true",
-            ["AT_FOLLOWER"] = "true",
             ["SESSION_TIMEOUT_MS"] = ProductionCluster.SessionTimeout,
         },
     };

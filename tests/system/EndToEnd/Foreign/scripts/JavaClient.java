@@ -37,7 +37,6 @@ public class JavaClient {
     static final String ROOT = "/java-client";
     static final int SESSION_TIMEOUT = Integer.parseInt(System.getenv().getOrDefault("SESSION_TIMEOUT_MS", "40000"));
     static final boolean CLOSED_CLUSTER = System.getenv("CLOSED_CLUSTER") != null;
-    static final boolean AT_FOLLOWER = System.getenv("AT_FOLLOWER") != null;
 
     public static void main(String[] args) throws Exception {
         Thread alarm = new Thread(() -> {
@@ -243,9 +242,6 @@ public class JavaClient {
             Client doomed = new Client("127.0.0.1:" + relay.port(), 4000);
             doomed.zk.create(ROOT + "/doomed", null, Ids.OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL);
             long touching = System.nanoTime();
-            // A follower answers a read before the leader knows of it, so only a write is sure to renew the session.
-            if (AT_FOLLOWER)
-                doomed.zk.setData(ROOT, null, -1);
             equal(missing(doomed.zk, ROOT + "/doomed"), false);
             relay.cut();
             until(() -> missing(other, ROOT + "/doomed"));

@@ -226,9 +226,6 @@ static void doomed_child(int go, int told) {
     CHECK(write(told, "x", 1) == 1);
     CHECK(read(go, &x, 1) == 1);
     clock_gettime(CLOCK_MONOTONIC, &touching);
-    /* A follower answers a read before the leader knows of it, so only a write is sure to renew the session. */
-    if (getenv("AT_FOLLOWER"))
-        RC(zoo_set(zh, ROOT, "", 0, -1), ZOK);
     RC(zoo_exists(zh, ROOT, 0, &stat), ZOK);
     CHECK(write(told, &touching, sizeof touching) == sizeof touching);
     raise(SIGKILL);

@@ -3,7 +3,7 @@
 A script runs with `python SCRIPT HOST:PORT` against a server with a tickTime of 500 ms, works below its own node, and ends
 with the line "VERDICT ok". Any error is an exception, and then this line is missing. With the variable TLS_FOLDER its clients use TLS,
 with the certificates in that folder. SESSION_TIMEOUT_MS sets their default session timeout. CLOSED_CLUSTER says that every client has
-an identity, and AT_FOLLOWER that the server is a follower.
+an identity.
 """
 import os
 import signal
@@ -19,7 +19,6 @@ ROOT = "/kazoo-" + os.path.basename(sys.argv[0])[:-3]
 PATIENCE = 60.0
 SESSION_TIMEOUT = int(os.environ.get("SESSION_TIMEOUT_MS", 40000)) / 1000
 CLOSED_CLUSTER = "CLOSED_CLUSTER" in os.environ
-AT_FOLLOWER = "AT_FOLLOWER" in os.environ
 
 signal.alarm(400)  # a script that hangs dies by itself
 

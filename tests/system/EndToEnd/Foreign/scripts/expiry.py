@@ -18,9 +18,6 @@ if child == 0:
     os.write(made[1], b"%d" % doomed.client_id[0])
     os.read(watched[0], 1)
     before = time.monotonic()
-    # A follower answers a read before the leader knows of it, so only a write is sure to renew the session.
-    if AT_FOLLOWER:
-        doomed.retry(doomed.set, root, b"")
     doomed.retry(doomed.exists, root)
     os.write(touching[1], b"%r" % before)
     os.kill(os.getpid(), signal.SIGKILL)
