@@ -136,7 +136,7 @@ internal static class JobCommands
                 await using var queue = client.Election(path);
                 if (await queue.GetLeaderAsync() is not { } first)
                     return null;
-                if (await client.ExistsAsync(first.Path) is { } stat && stat.EphemeralOwner == client.Id)
+                if (await client.ExistsAsync(first.HolderPath) is { } stat && stat.EphemeralOwner == client.Id)
                     return null;
                 var name = first.Data[..Math.Min(first.Data.Length, HolderBytesMax)];
                 return name.IsEmpty ? Unnamed : Encoding.UTF8.GetString(name.Span);

@@ -1,10 +1,10 @@
 namespace Quorate;
 
 /// <summary>Represents the elected leader as seen by other clients.</summary>
-/// <param name="Path">The leader's <see cref="Lease.HolderPath"/>.</param>
+/// <param name="HolderPath">The leader's <see cref="Lease.HolderPath"/>.</param>
 /// <param name="FencingToken">The leader's <see cref="Lease.FencingToken"/>.</param>
 /// <param name="Data">The leader's <see cref="LeaseOptions.Data"/>, such as its address.</param>
-public sealed record ElectedLeader(string Path, long FencingToken, ReadOnlyMemory<byte> Data);
+public sealed record ElectedLeader(string HolderPath, long FencingToken, ReadOnlyMemory<byte> Data);
 
 /// <summary>Represents an election's leader status as observed by a watch.</summary>
 /// <param name="Leader">The leader, or <see langword="null"/> if there is none.</param>

@@ -127,7 +127,9 @@ public sealed partial class LeaderElection
                     if (first is null || stat.Czxid.Value < first.FencingToken)
                         first = new(path, stat.Czxid.Value, data);
                 }
-                return first is not null && LockMode.IsLockOrElection(Encoding.UTF8.GetBytes(ZnodePath.Name(first.Path))) ? first : null;
+                if (first is null)
+                    return null;
+                return LockMode.IsLockOrElection(Encoding.UTF8.GetBytes(ZnodePath.Name(first.HolderPath))) ? first : null;
             }
             catch (NoNodeException)
             {

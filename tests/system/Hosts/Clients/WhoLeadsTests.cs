@@ -30,7 +30,7 @@ public sealed class WhoLeadsTests : IDisposable
         foreach (var leader in new[] { await observer.GetLeaderAsync(Cancel), (await Next(watch)).Leader })
             Assert.Equal(
                 (leadership.HolderPath, leadership.FencingToken, "first"),
-                (leader!.Path, leader.FencingToken, Encoding.UTF8.GetString(leader.Data.Span)));
+                (leader!.HolderPath, leader.FencingToken, Encoding.UTF8.GetString(leader.Data.Span)));
         await leadership.DisposeAsync();
         Assert.Equal((await waiting).FencingToken, (await Next(watch)).Leader!.FencingToken);
         await second.DisposeAsync();
