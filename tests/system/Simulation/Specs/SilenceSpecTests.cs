@@ -41,7 +41,7 @@ public class SilenceSpecTests(ITestOutputHelper output)
 
         public Shipped()
         {
-            _touches = new(this, _machine, _expiry, new(default));
+            _touches = new(this, _machine, _expiry, new(default, static _ => false));
             var session = new SessionId(7);
             var row = _machine.Sessions.Open(new() { Id = session, TimeoutMilliseconds = SilenceSpec.Timeout * 1000 });
             _connection.Establish(session, row, attachment: 0, timeoutMilliseconds: 0, password: 0);
