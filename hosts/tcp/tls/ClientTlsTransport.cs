@@ -8,13 +8,37 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal sealed class ClientTlsTransport(Socket socket, SslStream stream) : TlsTransport(socket, stream)
 {
+    private const int TcpCork = 3;   // see tcp(7)
+
+    /// <summary>Above this size, one more packet costs little compared with the encryption.</summary>
+    private const int CorkedBytesMax = 16 << 10;
+
+    private readonly Socket _socket = socket;
+    private readonly bool _canCork = OperatingSystem.IsLinux() && socket.AddressFamily != AddressFamily.Unix;
     private FrameTracker _frames;
 
     protected override async ValueTask WriteRecords(ReadOnlyMemory<byte> bytes)
     {
         var lastFrameStart = _frames.Advance(bytes.Span);
-        if (lastFrameStart > 0)
-            await base.WriteRecords(bytes[..lastFrameStart]);
+        if (lastFrameStart == 0)
+        {
+            await base.WriteRecords(bytes);
+            return;
+        }
+
+        // Corking lets both records share a packet. A packet for each record halves the throughput of small pipelined reads.
+        var corks = _canCork && bytes.Length <= CorkedBytesMax;
+        if (corks)
+            SetCork(true);
+        await base.WriteRecords(bytes[..lastFrameStart]);
         await base.WriteRecords(bytes[lastFrameStart..]);
+        if (corks)
+            SetCork(false);
+    }
+
+    private void SetCork(bool isCorked)
+    {
+        ReadOnlySpan<int> value = [isCorked ? 1 : 0];
+        _socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpCork, MemoryMarshal.AsBytes(value));
     }
 }
