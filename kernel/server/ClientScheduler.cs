@@ -33,7 +33,7 @@ public interface IClientPorts
 /// queues contain passwords, the scheduler is not part of <see cref="Server"/>, whose state a host may record.
 /// </remarks>
 /// <typeparam name="TPorts">The host's ports. This is a struct so that calls are dispatched statically.</typeparam>
-public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TPorts ports) where TPorts : struct, IClientPorts
+public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits limits, TPorts ports) where TPorts : struct, IClientPorts
 {
     private const int FramesPerTurn = 32;
 

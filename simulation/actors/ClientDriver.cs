@@ -103,6 +103,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
         if (Client is not { } client)
             return;
         client.Step(input, _effects);
+        ports.Stepped(client);
         for (var i = 0; i < _effects.Count; i++)
             Perform(client, _effects[i]);
         _effects.Clear();

@@ -77,6 +77,9 @@ internal interface IActorPorts
     /// <summary>Tells the checkers until when the program relies on its session, and which drift it assumes, per million.</summary>
     void Relies(SessionId session, Instant fence, int drift);
 
+    /// <summary>Lets the checkers see the real client after a step.</summary>
+    void Stepped(Kernel.Clients.ClientSession client);
+
     /// <summary>Leaves the session to the witness of the computer, if it has one. Repeated calls for a session change nothing.</summary>
     void WriteSessionFile(SessionId session, ReadOnlySpan<byte> password);
 }

@@ -11,8 +11,11 @@ internal sealed class Checkers(EventQueue events)
     /// <summary>Messages of members and faults, in order.</summary>
     public List<LogLine> Log { get; } = [];
 
-    public void Add(IEnumerable<Checker> checkers)
+    /// <summary>Replaces the checkers that are notified and can report.</summary>
+    public void Use(IEnumerable<Checker> checkers)
     {
+        foreach (var previous in _checkers)
+            previous.Reported = null;
         _checkers = [.. checkers];
         foreach (var checker in _checkers)
             checker.Reported = (found, wait) => Report(found.Name, found.Finding!, wait);

@@ -131,6 +131,9 @@ internal sealed record Scenario
     /// <summary>Whether the calm phase lasts until raised election timeouts must have come down.</summary>
     public bool HasLongCalm { get; init; }
 
+    /// <summary>Whether the run ends with the <see cref="Baseline"/> check.</summary>
+    public bool ChecksBaseline { get; init; }
+
     /// <summary>
     /// The majority that is healthy in the calm phase. <see cref="FaultAtlas"/> decides which corruption they may suffer.
     /// </summary>

@@ -61,9 +61,10 @@ internal static class ScenarioText
             Line($"storm {ScenarioValueText.Span(scenario.Storm)}");
             var core = string.Join(',', scenario.Core);
             var length = scenario.HasLongCalm ? " long=yes" : "";
+            var baseline = scenario.ChecksBaseline ? " baseline=yes" : "";
             var others = ScenarioValueText.Name(scenario.Others);
             var absent = scenario.Absent.Count > 0 ? $" absent={string.Join(',', scenario.Absent)}" : "";
-            Line($"calm {ScenarioValueText.Span(scenario.Calm)} core={core} others={others}{absent}{length}");
+            Line($"calm {ScenarioValueText.Span(scenario.Calm)} core={core} others={others}{absent}{length}{baseline}");
         }
         foreach (var fault in scenario.Faults)
             Line($"{FaultText.Print(fault)}");
@@ -180,7 +181,8 @@ internal static class ScenarioText
                 ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "value for others=") },
                 ["absent", var ids] => scenario with { Absent = [.. ids.Split(',').Select(ScenarioValueText.ParseId)] },
                 ["long", var isLong] => scenario with { HasLongCalm = ScenarioValueText.ParseYes(isLong) },
-                _ => throw new FormatException($"'{word}' is not core=, others=, absent= or long="),
+                ["baseline", var checks] => scenario with { ChecksBaseline = ScenarioValueText.ParseYes(checks) },
+                _ => throw new FormatException($"'{word}' is not core=, others=, absent=, long= or baseline="),
             };
         return scenario;
     }

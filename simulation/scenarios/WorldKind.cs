@@ -34,6 +34,7 @@ internal sealed record WorldKind(
         {
             HasAuditLog = plain.Choice("swarm audit log").Below(4) == 0,
             HasLongCalm = plain.Choice("swarm long calm").Below(16) == 0,
+            ChecksBaseline = plain.Choice("swarm baseline").Below(2) == 0,
         };
     }
 

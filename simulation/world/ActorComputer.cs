@@ -84,6 +84,8 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     public void Relies(SessionId session, Instant fence, int drift) =>
         World.HistoryCheckers.Fence.Relies(session, fence - Now.Instant, Clock, drift);
 
+    public void Stepped(Kernel.Clients.ClientSession client) => World.StateInvariants?.ClientStepped(this, client);
+
     public void WriteSessionFile(SessionId session, ReadOnlySpan<byte> password)
     {
         if (Witness is not null && SessionFiles.LastOrDefault()?.Session != session)

@@ -63,6 +63,15 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
         SwitchOff();
     }
 
+    /// <summary>Ends the process and its witness, which resets their connections. Neither starts again.</summary>
+    public void ExitForGood()
+    {
+        Witness?.ExitForGood();
+        DownFaults++;
+        if (IsUp)
+            EndProcess(powered: true);
+    }
+
     protected void SwitchOff() => EndProcess(powered: false);
 
     /// <summary>Ends the process. A computer that keeps its power resets the connections.</summary>

@@ -782,6 +782,15 @@ internal enum Bug
     [Planted("Late hosts", 3, "A pass through the waiting inputs ends before each connection has had its turn.")]
     PassSkipsTurns,
 
+    [Planted("State invariants", 3, "A leader still counts a forwarded proposal that has left its queue.", IsForStateChecks = true)]
+    ForwardedCountNotLowered,
+
+    [Planted("State invariants", 3, "A client still counts a watch request that has been answered.", IsForStateChecks = true)]
+    AnsweredWatchStillCounted,
+
+    [Planted("The baseline", 3, "A new leader keeps the closed connections of its unreported touches.", IsForStateChecks = true)]
+    LeaderKeepsUnreportedTouches,
+
     [Planted("Confirmed pongs", 5, "A leader confirms the touch report of one of five voters without a round.")]
     TwoOfFiveConfirm,
 
@@ -806,6 +815,9 @@ internal sealed class PlantedAttribute(string after, int members, string what) :
 
     /// <summary>What the bug does, in a sentence.</summary>
     public string What => what;
+
+    /// <summary>Whether the bug tests the checkers of internal state. For any other bug, their reports do not count.</summary>
+    public bool IsForStateChecks { get; set; }
 }
 
 /// <summary>The planted bugs that are active on this thread. Each thread runs simulations of its own.</summary>

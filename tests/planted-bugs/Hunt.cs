@@ -91,7 +91,12 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world,
     public static Outcome Run(Scenario scenario, Bug[] active)
     {
         Bugs.Activate(active);
-        return Outcome.Of(scenario);
+        var outcome = Outcome.Of(scenario);
+
+        // A bug that was planted for a promise must be found by a checker of that promise, or the checker would go untested.
+        var isStateCheck = outcome.Violation?.Checker is nameof(StateInvariants) or nameof(Baseline);
+        var countsStateChecks = active is [] or [Bug.None] || active.Any(static bug => bug.Planted().IsForStateChecks);
+        return isStateCheck && !countsStateChecks ? outcome with { Violation = null } : outcome;
     }
 }
 

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Clients;
 /// because both process the same requests and events in the same order. An entry is added when a reply confirms a watch, and a one-shot
 /// watch is removed by the first event that triggers it. Free entries keep their arrays, so a steady load allocates nothing.
 /// </remarks>
-internal sealed class ClientWatchTable(ulong hashKey)
+internal sealed partial class ClientWatchTable(ulong hashKey)
 {
     private const int None = -1;
     private const ClientWatchKinds OneShot = ClientWatchKinds.Data | ClientWatchKinds.Exist | ClientWatchKinds.Child;

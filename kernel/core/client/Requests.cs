@@ -22,7 +22,7 @@ internal struct Request
 /// A server answers requests in order, so the next reply must belong to the oldest request. A record is kept until it is sent, and longer
 /// if the reply says whether a watch in it was set.
 /// </remarks>
-internal sealed class Requests(ClientSettings settings)
+internal sealed partial class Requests(ClientSettings settings)
 {
     /// <summary>The ticket of a request whose reply is ignored.</summary>
     public const ulong NoTicket = ulong.MaxValue;

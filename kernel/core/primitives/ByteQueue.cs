@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Primitives;
 /// <summary>A queue of bytes: appended at one end, removed at the other, and readable as spans in between.</summary>
 /// <remarks>A position counts all bytes ever appended, so it stays valid when the bytes move within or between arrays.</remarks>
 /// <param name="kept">The largest array, in bytes, that an empty queue keeps.</param>
-internal sealed class ByteQueue(int kept = 64 << 10)
+internal sealed partial class ByteQueue(int kept = 64 << 10)
 {
     private byte[] _bytes = [];
     private int _head, _end;

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Primitives;
 /// A binary heap ordered by (instant, owner), so that equal deadlines have a defined order. Owners are small dense numbers, so an array
 /// maps them to their heap positions. Setting, moving and clearing a deadline takes O(log n) and allocates nothing.
 /// </remarks>
-internal sealed class Deadlines
+internal sealed partial class Deadlines
 {
     private (Instant At, int Owner)[] _heap = [];
     private int[] _positions = [];   // owner → 1 + position in the heap; 0 if not set

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Primitives;
 
 /// <summary>A first-in-first-out queue in an array that doubles up to a maximum size.</summary>
 /// <remarks>Position 0 is the oldest item. Check <see cref="IsFull"/> before you add an item to a queue with a maximum.</remarks>
-internal sealed class Ring<T>(int bound)
+internal sealed partial class Ring<T>(int bound)
 {
     private T[] _items = [];
     private int _head;

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Recipes;
 /// searched once the fence is reached. All results are copies, because the driver changes the table while it goes through them.
 /// </remarks>
 /// <typeparam name="TOwner">What the driver keeps for each contender.</typeparam>
-internal sealed class ContenderTable<TOwner>
+internal sealed partial class ContenderTable<TOwner>
 {
     private readonly List<Entry?> _slots = [];
     private readonly Stack<int> _freeSlots = new();

@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Admission;
 /// <see cref="Advance"/> after each group of calls. Calls about a connection that has been dismissed do nothing. The limit
 /// <c>maxCnxns</c> is enforced later, when the server opens the connection.
 /// </remarks>
-internal sealed class AdmissionGate
+internal sealed partial class AdmissionGate
 {
     /// <summary>The queue delay that a burst may cause. A queue that lasts longer is overload.</summary>
     public static readonly TimeSpan TargetDelay = TimeSpan.FromMilliseconds(100);

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Admission;
 /// base delay, and the rest is queueing. The window shrinks with each answer that is late, or that comes while nobody waits. Any other
 /// answer makes it grow, if at least half of the window is in use and no client has given up recently.
 /// </remarks>
-internal sealed class AdmissionWindow
+internal sealed partial class AdmissionWindow
 {
     private const int FloorMin = 2, FloorMax = 32;
 

@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Frontend;
 /// None of its state is replicated. Like the rest of the kernel it is a state machine: each call takes an event and the time, and appends
 /// effects. Its components know each other only through their constructors.
 /// </remarks>
-internal sealed class Front
+internal sealed partial class Front
 {
     private readonly FrontContext _context;
     private readonly Settings _settings;

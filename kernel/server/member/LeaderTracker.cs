@@ -35,6 +35,8 @@ internal sealed class LeaderTracker(
         readIndex.Restart();
         proposals.Proposer.Restart();
         context.Front.TouchReports.GiveUp();
+        if (_raft.IsEstablishedLeader)
+            context.Front.TouchReports.DropUnreported();
         proposals.Forwarder.Restart();
         nonMembers.Recheck();
         if (leader != default)

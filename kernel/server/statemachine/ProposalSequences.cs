@@ -4,7 +4,7 @@ namespace Quorate.Kernel.StateMachine;
 /// The next sequence number of each member's own proposals (docs/design/proposals.md#member-proposals). A member's proposals to create and
 /// attach sessions may reach the log twice when the leader changes. The second copy has an old number and is skipped.
 /// </summary>
-internal sealed class ProposalSequences
+internal sealed partial class ProposalSequences
 {
     public const int RecordLength = 24;
 

@@ -49,7 +49,7 @@ internal readonly record struct EndedSessions(int Count, int Ephemerals, int Lon
 /// The replicated session table. Rows are in a dense array with a hash index by id. The order of rows depends only on the log. A row number
 /// is stable while its session exists, so that other tables (deadlines, connections) can be arrays.
 /// </summary>
-internal sealed class Sessions
+internal sealed partial class Sessions
 {
     public const int None = -1;
 

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Trees;
 /// until the next <see cref="Sweep"/>. Watch events of the entry just applied are still filtered by it, and a transaction that is rolled
 /// back takes its references again.
 /// </remarks>
-internal sealed class AclTable
+internal sealed partial class AclTable
 {
     /// <summary>The id of the list with all permissions for world:anyone. It is never counted and never freed.</summary>
     public const int OpenToAll = 0;

@@ -140,6 +140,7 @@ internal sealed class DotnetProgram
         TrackFence(session);
         if (!isIdle)
             return;
+        Computer.World.StateInvariants?.SessionIdle(Computer, session);
         Checkers.Sessions.CheckNotifications(session, _lastEvent);
         Checkers.Events.CheckWatches(session);
         foreach (var task in _tasks)

@@ -265,6 +265,7 @@ internal sealed class ContenderClient : IActor
     private void Feed(Contender contender, in RecipeInput input)
     {
         contender.Step(input, _effects);
+        _computer.World.StateInvariants?.ContenderStepped(_computer, contender);
         // A request can complete during the call and produce new effects, so the current ones are copied first.
         var effects = new (RecipeEffect Effect, byte[] Record)[_effects.Count];
         for (var i = 0; i < effects.Length; i++)

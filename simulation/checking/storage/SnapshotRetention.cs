@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Checking;
 /// </summary>
 internal sealed class SnapshotRetention(World world) : Checker
 {
-    /// <summary>A backup's snapshot, and a received one that the log has overtaken. Both stay until the next snapshot.</summary>
+    /// <summary>A backup's snapshot, and one that an interrupted transfer keeps so that it can resume.</summary>
     private const int ExtraSnapshots = 2;
 
     /// <inheritdoc/>

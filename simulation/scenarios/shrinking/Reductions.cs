@@ -93,6 +93,7 @@ internal static class Reductions
                 Disk = ResetAll(Knobs.Disk, scenario.Disk, defaults.Disk),
             },
             scenario with { Others = OthersState.Well }, scenario with { Core = [] }, scenario with { HasLongCalm = false },
+            scenario with { ChecksBaseline = false },
             scenario with { Absent = [] }, scenario with { NextSettings = null }, scenario with { NextLimits = null },
             scenario with { Links = [] }, .. scenario.Links.Select(link => scenario with { Links = [.. scenario.Links.Except([link])] }),
             scenario with { Zones = [] }, WithClients(scenario, static client => client with { Zone = 1 }),

@@ -128,6 +128,7 @@ internal sealed class LoopbackClient : IDisposable
     private void Step(in ClientInput input)
     {
         Client.Step(input, _effects);
+        Client.CheckInvariants();
         for (var i = 0; i < _effects.Count; i++)
             Perform(_effects[i], _effects.Bytes(_effects[i]).ToArray());
         _effects.Clear();

@@ -133,6 +133,7 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
     public ScriptedClient Step(ClientInput input)
     {
         Client.Step(input, _effects);
+        Client.CheckInvariants();
         _effectTexts.AddRange(ClientEffectText.Of(_effects));
         for (var i = 0; i < _effects.Count; i++)
             if (_effects[i].Kind == ClientEffectKind.Connect)

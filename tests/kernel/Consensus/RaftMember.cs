@@ -118,6 +118,7 @@ internal sealed class RaftMember : IReplica, ITrace
         input();
         Follow();
         Raft.EndBatch(Now, _effects);
+        Raft.CheckInvariants(Now.Instant);
         Submit();
         for (var i = 0; i < _effects.Count; i++)
             _world.Sent(Id, new((byte)_effects[i].Subject), _effects.Bytes(_effects[i]).ToArray());

@@ -277,7 +277,8 @@ internal sealed class RaftWorld
 
     private void Tick(RaftMember member)
     {
-        member.Now = new(Now, new((Now - Instant.Origin).Ticks / TimeSpan.TicksPerMillisecond));
+        var now = Instant.Later(Now, member.Now.Instant);   // a test may have advanced this member alone, and no clock goes back
+        member.Now = new(now, new((now - Instant.Origin).Ticks / TimeSpan.TicksPerMillisecond));
         member.Step(() => { });
     }
 

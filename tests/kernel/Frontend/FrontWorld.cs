@@ -182,6 +182,7 @@ internal sealed class FrontWorld : IProposer
         while (MayPropose && Front.WaitingToPropose.HasNext)
             Front.ProposeNext(_effects);
         Perform();
+        Front.CheckInvariants();
     }
 
     public void CloseAll()

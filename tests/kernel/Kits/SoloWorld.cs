@@ -217,7 +217,7 @@ internal sealed class SoloWorld : TestHost, ITrace
     }
 
     /// <summary>Checks the consistency of the state, and compares its digest with a complete computation.</summary>
-    public void CheckInvariants() => Server.Machine.Tree.CheckInvariants();
+    public void CheckInvariants() => Server.CheckContent();
 
     protected override void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
     {

@@ -8,7 +8,10 @@ namespace Quorate.Tests.Kits;
 /// <remarks>An effect fails the test unless the subclass overrides its method.</remarks>
 internal abstract class TestHost
 {
+    private const int CheckedItemsPerBatch = 64;
+
     private Driver<Ports>? _driver;
+    private long _uncheckedBatches;
 
     public bool IsUp => _driver is not null;
 
@@ -26,7 +29,17 @@ internal abstract class TestHost
     public void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done) =>
         Driver.Deliver(new() { Now = Now, Kind = kind, Subject = subject, Bytes = bytes, Outcome = outcome });
 
-    protected void EndBatch() => Driver.EndBatch();
+    /// <summary>Ends the batch, and checks the server's invariants: a small state after each batch, a large one less often.</summary>
+    protected void EndBatch()
+    {
+        var server = Server;
+        Driver.EndBatch();
+        _uncheckedBatches++;
+        if (_uncheckedBatches * CheckedItemsPerBatch < server.CheckedItems)
+            return;
+        _uncheckedBatches = 0;
+        server.CheckInvariants();
+    }
 
     /// <summary>Runs a batch with a single input.</summary>
     protected void RunBatch(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done)

@@ -160,6 +160,7 @@ internal sealed class ContenderGroup
         private void Step(in RecipeInput input)
         {
             Contender.Step(input, _effects);
+            Contender.CheckInvariants();
             for (var i = 0; i < _effects.Count; i++)
             {
                 if (_effects[i].Kind == RecipeEffectKind.Acquired)

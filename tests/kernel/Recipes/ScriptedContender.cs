@@ -164,6 +164,7 @@ internal sealed partial class ScriptedContender
     private ScriptedContender Step(in RecipeInput input)
     {
         Contender.Step(input, _effects);
+        Contender.CheckInvariants();
         for (var i = 0; i < _effects.Count; i++)
             Record(_effects[i]);
         _effects.Clear();

@@ -175,6 +175,7 @@ internal sealed class StorageHarness
     public StorageHarness Submit()
     {
         Journal.Submit(_now, _effects);
+        Journal.CheckInvariants();
         Snapshots.Submit(_effects);
         Disk.Take(_effects);
         return this;

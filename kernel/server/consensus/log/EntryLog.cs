@@ -18,7 +18,7 @@ namespace Quorate.Kernel.Consensus;
 /// </remarks>
 /// <param name="limits">The sizes of the rings.</param>
 /// <param name="extraSmallEntries">The number of small entries that fit beyond these sizes.</param>
-internal sealed class EntryLog(Limits limits, int extraSmallEntries = 0)
+internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
 {
     /// <summary>The largest size of a small entry in bytes.</summary>
     public const int SmallBytes = 256;

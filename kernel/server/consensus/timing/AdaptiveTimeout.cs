@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Consensus;
 /// short again after a quiet time. One observation at most doubles the value, since a link that was cut briefly does not show that the
 /// ensemble is slow. Safety does not depend on the value: there are no leases.
 /// </remarks>
-internal sealed class AdaptiveTimeout(Settings settings)
+internal sealed partial class AdaptiveTimeout(Settings settings)
 {
     private const int WindowTimeouts = 32;
 

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Consensus;
 /// The server has a deadline at least once per heartbeat interval, and reports when its host was late for it. Frames that others sent in
 /// that time are read before their silence counts.
 /// </remarks>
-internal sealed class ElectionTimer(Settings settings, SeededRandom random, AdaptiveTimeout timeout, PauseMonitor pauses)
+internal sealed partial class ElectionTimer(Settings settings, SeededRandom random, AdaptiveTimeout timeout, PauseMonitor pauses)
 {
     private ReadHorizon _horizon;
     private Instant _electionAt = Instant.Never;

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Consensus;
 /// so that when all members are late, all have reported it in time. After three late windows it stays unreliable for a while. That time
 /// doubles each time it pauses again, so that leadership does not alternate between members that are late.
 /// </remarks>
-internal sealed class PauseMonitor(Settings settings)
+internal sealed partial class PauseMonitor(Settings settings)
 {
     private const int WindowTimeouts = 4, WindowsLate = 3, UnreliableMin = 32, UnreliableMax = 2048;
 

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Consensus;
 /// A leader that commits nothing steps down (docs/design/consensus.md#leaders-without-progress). But it stays while the commits wait for
 /// disks that any other leader would need too (docs/design/consensus.md#slow-disks).
 /// </remarks>
-internal sealed class StallDetector(PeerTracker peers, AdaptiveTimeout timeout, ITrace trace)
+internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout timeout, ITrace trace)
 {
     /// <summary>How long members wait for stalled disks before they let clients look elsewhere: ZooKeeper's usual syncLimit.</summary>
     public static readonly TimeSpan SlowDiskTimeout = TimeSpan.FromSeconds(10);

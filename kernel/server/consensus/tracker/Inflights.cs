@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Consensus;
 /// The appends that a follower has not acknowledged yet, oldest first. Their number and their bytes are bounded. Those that it has not even
 /// received must also fit into the <see cref="Window"/>.
 /// </summary>
-internal sealed class Inflights(Settings settings, Limits limits)
+internal sealed partial class Inflights(Settings settings, Limits limits)
 {
     /// <summary>An append that was sent.</summary>
     /// <param name="Last">Its last entry.</param>

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Consensus;
 /// TCP turns packet loss into long delays of a few frames, which a median would miss. So each window is judged by its mean, and several
 /// windows must agree. The history survives reconnects, so that a sick member does not look healthy after a restart.
 /// </remarks>
-internal sealed class LinkQuality
+internal sealed partial class LinkQuality
 {
     private const int RecentWindows = 6, SuspectWindows = 2, DegradedWindows = 4, SteadyWindows = 12;
     private const int UnansweredProbesMax = 4;

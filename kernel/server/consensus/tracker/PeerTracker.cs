@@ -14,7 +14,7 @@ internal enum VoterValue : byte
 /// A member is identified by id and disk id. A server with the same id and another disk id is not the member, because its disk was wiped
 /// or its log is older than the change. It does not count its own vote and starts no election (docs/design/membership.md#disk-ids).
 /// </remarks>
-internal sealed class PeerTracker(ServerId self, Settings settings, Limits limits, ITrace trace)
+internal sealed partial class PeerTracker(ServerId self, Settings settings, Limits limits, ITrace trace)
 {
     private readonly Peer?[] _byId = new Peer?[byte.MaxValue + 1];
     private readonly List<Peer> _peers = [];

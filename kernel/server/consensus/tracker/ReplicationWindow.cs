@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Consensus;
 /// The limit on the bytes of entries that a follower has not received yet. It follows the measured rate of the link, so that heartbeats
 /// and confirmations do not wait long behind entries (docs/design/consensus.md#the-replication-window).
 /// </summary>
-internal sealed class ReplicationWindow(Settings settings, Limits limits)
+internal sealed partial class ReplicationWindow(Settings settings, Limits limits)
 {
     private const int InitialFloors = 8, GainMax = 4, FramesPerWindow = 4;
 

@@ -24,7 +24,7 @@ internal enum ConnectionState : byte
 /// Each mechanism keeps its state in a field of its own. These fields are structs, so that they cost no further objects. Use them in
 /// place: a change to a copy is lost.
 /// </remarks>
-internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, WallTime established)
+internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpoint, WallTime established)
 {
     public ProposalWait ProposalWait;
     public MemoryWait MemoryWait;

@@ -3,7 +3,7 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>The client connections of this server, by id, by slot, and by session, with the limits on their number and buffers.</summary>
-internal sealed class Connections(Settings settings, Limits limits, WatchTable watches, ServerStatistics statistics, ITrace trace)
+internal sealed partial class Connections(Settings settings, Limits limits, WatchTable watches, ServerStatistics statistics, ITrace trace)
 {
     /// <summary>
     /// The number of watches of closed connections that are removed per batch, so that the end of a connection with a million watches does

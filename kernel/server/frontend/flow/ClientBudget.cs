@@ -13,7 +13,7 @@ internal readonly record struct ClientMemoryUsage(long Used, long Lasting, long 
 /// Connections and watches stay for a long time, so they are admitted or refused here. Requests and replies are short-lived, and share the
 /// memory that connections and watches leave.
 /// </remarks>
-internal sealed class ClientBudget(
+internal sealed partial class ClientBudget(
     Settings settings, Limits limits, Connections connections, Authentication authentication, WatchTable watches, ReplyCache cache)
 {
     public const string Key = "quorate.maxClientBytes";

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Frontend;
 /// has waited longest, not to the one whose request was just answered. While the <see cref="WriteWindow"/> is full, bulk writers keep their
 /// places, and all others pass them.
 /// </remarks>
-internal sealed class ConnectionsWaitingToPropose(IProposer proposer, Throttle throttle, WriteWindow window)
+internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Throttle throttle, WriteWindow window)
 {
     private readonly Ring<(Connection Connection, ulong Arrival)> _light = new(int.MaxValue), _bulk = new(int.MaxValue);
     private ulong _arrivals;

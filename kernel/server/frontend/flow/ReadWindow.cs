@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Frontend;
 /// precedes a committed entry (docs/design.md#reads-before-later-writes).
 /// </para>
 /// </remarks>
-internal sealed class ReadWindow(Limits limits)
+internal sealed partial class ReadWindow(Limits limits)
 {
     /// <summary>The bytes touched that count as a byte of an answer.</summary>
     public const int WorkPerByte = 8;

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Frontend;
 /// A new read passes a queue only if it leaves room for the queue's first read. Replies that are longer than any request have their own
 /// queue: such a reply can need most of the budget, and would stop all reads of data while it waits.
 /// </remarks>
-internal sealed class ReadsWaitingForMemory(Limits limits, ClientBudget budget, Connections connections)
+internal sealed partial class ReadsWaitingForMemory(Limits limits, ClientBudget budget, Connections connections)
 {
     /// <summary>The bytes of a reply that never waits. Sockets take it at once, unless their client has stopped reading.</summary>
     private const int SmallBytes = 16 << 10;

@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Frontend;
 /// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. The session of a dead client must still
 /// expire, so the touches end after the longest session timeout, or sooner if the client takes none of its replies.
 /// </remarks>
-internal sealed class Throttle(Settings settings, Limits limits, Connections connections, Touches touches)
+internal sealed partial class Throttle(Settings settings, Limits limits, Connections connections, Touches touches)
 {
     /// <summary>The number of its own timeouts for which a session is touched although its client takes none of its replies.</summary>
     private const int UnreadTimeoutsMax = 3;

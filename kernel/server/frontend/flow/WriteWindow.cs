@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Frontend;
 /// <remarks>All sizes are costs: the bytes of requests, and <see cref="EntryCost"/> for each.</remarks>
 /// <param name="floor">The smallest size.</param>
 /// <param name="members">The number of members that share the log.</param>
-internal sealed class WriteWindow(long floor, int members)
+internal sealed partial class WriteWindow(long floor, int members)
 {
     /// <summary>The bytes of data that take about as long as an entry without any.</summary>
     private const int EntryCost = 256;

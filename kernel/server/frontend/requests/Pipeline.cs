@@ -21,7 +21,7 @@ namespace Quorate.Kernel.Frontend;
 /// takes a zxid. All other requests are refused here, like reads.
 /// </para>
 /// </remarks>
-internal sealed class Pipeline(
+internal sealed partial class Pipeline(
     FrontContext context, Connections connections, Touches touches, Throttle throttle, ConnectionsWaitingToPropose waiting, Reads reads,
     WatchRequests watchRequests, WriteWindow writeWindow, ClientBudget budget)
 {

@@ -12,7 +12,7 @@ namespace Quorate.Kernel.Frontend;
 /// for which all touches have been read from the sockets (<see cref="ReadHorizon"/>) and delivered (docs/design/sessions.md#late-hosts).
 /// </para>
 /// </remarks>
-internal sealed class Expiry
+internal sealed partial class Expiry
 {
     private struct Timer
     {

@@ -29,7 +29,7 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// Whether a connection's session has a newer connection to this member. Such a connection is not reported: the leader would refuse its
 /// attachment, and the refusal names only the session.
 /// </param>
-internal sealed class TouchReports(Incarnation incarnation, Predicate<Connection> isReplaced)
+internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Connection> isReplaced)
 {
     public const int HeaderLength = 12, ReportLength = 13, ResponseLength = 20;
 
@@ -149,6 +149,14 @@ internal sealed class TouchReports(Incarnation incarnation, Predicate<Connection
                 KeepAlive(connection);
         _underWay.Clear();
         RemoveClosed(_heard);
+    }
+
+    /// <summary>Drops the unreported touches. A leader sends no reports, so it would keep their connections for its whole term.</summary>
+    public void DropUnreported()
+    {
+        foreach (var connection in _heard)
+            connection.Touch.CancelReport();
+        _heard.Clear();
     }
 
     /// <summary>Decodes a report; returns false if it is malformed. Clears <paramref name="into"/> first.</summary>

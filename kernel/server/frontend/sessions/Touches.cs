@@ -12,7 +12,7 @@ namespace Quorate.Kernel.Frontend;
 /// or sync is kept and tried again. Other sessions do not wait for it.
 /// </para>
 /// </remarks>
-internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry, TouchReports reports)
+internal sealed partial class Touches(IProposer proposer, Machine machine, Expiry expiry, TouchReports reports)
 {
     /// <summary>The round of a pong or sync whose touch is not recorded yet.</summary>
     private const ulong Unrecorded = ulong.MaxValue;

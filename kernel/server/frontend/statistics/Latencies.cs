@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Frontend;
 /// microseconds. It uses only integers, and allocates only when the first value is added. Percentiles cover the current
 /// and the previous window. The count, the sum, the minimum and the maximum are cumulative.
 /// </remarks>
-internal sealed class Latencies
+internal sealed partial class Latencies
 {
     private const int LinearBits = 5;
     private const int Linear = 1 << LinearBits;

@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Members;
 /// The caller proposes a deletion for each znode of <see cref="TryTake"/>, and reports every applied entry. A znode may be taken again
 /// while its deletion is under way. This is harmless, because the deletion is checked again when it is applied.
 /// </remarks>
-internal sealed class ContainerCleaner(Settings settings, Limits limits, Tree tree)
+internal sealed partial class ContainerCleaner(Settings settings, Limits limits, Tree tree)
 {
     /// <summary>The number of znodes visited in a batch. It exceeds what a batch of client requests creates.</summary>
     public const int Portion = 1 << 15;

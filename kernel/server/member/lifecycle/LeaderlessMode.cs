@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 /// without a leader closes them, because many clients try another address only then. If read-only mode is enabled, it serves reads to
 /// clients that accept a read-only server.
 /// </summary>
-internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
+internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>The number of election timeouts without a leader before read-only mode begins; longer than an election takes.</summary>
     private const int ReadOnlyElectionTimeouts = 4;

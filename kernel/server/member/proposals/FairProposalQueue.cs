@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Members;
 /// </remarks>
 /// <param name="self">This member, which stands for the <see cref="Frontend.ConnectionsWaitingToPropose"/> of its own clients.</param>
 /// <param name="bytesMax">The size of a member's queue, in bytes, from which on no more of its proposals are accepted.</param>
-internal sealed class FairProposalQueue(ServerId self, long bytesMax)
+internal sealed partial class FairProposalQueue(ServerId self, long bytesMax)
 {
     private sealed class MemberQueue
     {

@@ -14,7 +14,7 @@ namespace Quorate.Kernel.Members;
 /// fairly: proposals in this queue are sent in order, so a new session would have to wait for all of them.
 /// </para>
 /// </remarks>
-internal sealed class ForwardedProposals(Limits limits)
+internal sealed partial class ForwardedProposals(Limits limits)
 {
     private const int UnloggedMin = 16, RingShare = 16;
 

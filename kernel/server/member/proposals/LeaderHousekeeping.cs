@@ -5,7 +5,7 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Members;
 
 /// <summary>Entries that the leader appends because of time alone: for expired sessions, empty containers and expired TTL znodes.</summary>
-internal sealed class LeaderHousekeeping(ServerContext context, Lifecycle lifecycle, ServingRules servingRules, Proposer proposer)
+internal sealed partial class LeaderHousekeeping(ServerContext context, Lifecycle lifecycle, ServingRules servingRules, Proposer proposer)
 {
     private readonly Raft _raft = context.Raft;
     private readonly Arena _deletion = new();

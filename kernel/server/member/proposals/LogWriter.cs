@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>Writes the entries of the log to the journal, and tells consensus when they are durable.</summary>
-internal sealed class LogWriter(ServerContext context, ProposalForwarder forwarder)
+internal sealed partial class LogWriter(ServerContext context, ProposalForwarder forwarder)
 {
     private readonly Raft _raft = context.Raft;
     private LogIndex _written;   // the last entry passed to the journal

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// The proposals of this member that are not applied yet. They are forwarded to the leader, and again after a loss, until this member
 /// applies them (docs/design/proposals.md#forwarded-proposals).
 /// </summary>
-internal sealed class ProposalForwarder(ServerContext context, Lifecycle lifecycle, OperatorWarnings warnings)
+internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle lifecycle, OperatorWarnings warnings)
 {
     /// <summary>No process uses this many tickets in a millisecond.</summary>
     private const ulong TicketsPerMillisecond = 1 << 20;

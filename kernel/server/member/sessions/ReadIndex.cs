@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// (docs/design.md#confirmed-pongs). The leader requests a read index itself. Another member sends the leader one touch report for all its
 /// clients. Only syncs also wait for the entries that were committed before (docs/design/consensus.md#slow-disks).
 /// </summary>
-internal sealed class ReadIndex(ServerContext context, UnansweredReports unanswered)
+internal sealed partial class ReadIndex(ServerContext context, UnansweredReports unanswered)
 {
     /// <summary>
     /// A read index that clients of this member wait for: its local number, its number in consensus, and the entry that must be applied.

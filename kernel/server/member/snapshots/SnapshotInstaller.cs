@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Members;
 /// not fit into memory together, it releases the current state when the file is durable, and loads the file
 /// (docs/design/snapshots.md#one-state-at-a-time).
 /// </summary>
-internal sealed class SnapshotInstaller(
+internal sealed partial class SnapshotInstaller(
     ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder,
     Proposer proposer)
 {
@@ -18,7 +18,7 @@ internal sealed class SnapshotInstaller(
     private SnapshotReceiver? _receiver;
     private LoadingMachine? _loading;
     private SnapshotLoader? _loader;
-    private (ServerId From, ulong Number) _source;
+    private (ServerId From, ulong Number) _source;   // default after the sender was told of a rejection
     private Instant _sourceHeardAt;
 
     /// <summary>
@@ -57,7 +57,8 @@ internal sealed class SnapshotInstaller(
         {
             context.Trace.Log(LogSeverity.Warning, 0, $"Rejected a snapshot from member {from}: {_receiver.Failure}");
             Respond(from, portion.Snapshot, 0, PortionResponse.Abandoned, effects);
-            EndTransfer();
+            _source = default;
+            EndIfRejectedAndDeleted();
             return;
         }
         if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
@@ -124,11 +125,19 @@ internal sealed class SnapshotInstaller(
             BeginInstall(effects);
         else if (wasFull && !_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
             Respond(_source.From, _source.Number, _receiver.Wanted, PortionResponse.Continue, effects);
+        EndIfRejectedAndDeleted();
+    }
+
+    /// <summary>Ends a rejected transfer once the disk is idle. The receiver deletes its file only after its last write.</summary>
+    private void EndIfRejectedAndDeleted()
+    {
+        if (_source == default && _receiver is { Idle: true })
+            EndTransfer();
     }
 
     /// <summary>
     /// Begins to install the received snapshot, which is complete on disk. If the log has grown past the snapshot, the log is kept, and the
-    /// file is deleted after the next snapshot.
+    /// file is deleted.
     /// </summary>
     private void BeginInstall(Effects effects)
     {
@@ -136,7 +145,7 @@ internal sealed class SnapshotInstaller(
         var pointer = _receiver!.Pointer;
         if (!_raft.HandleSnapshotOffer(pointer.Position))
         {
-            context.SnapshotFiles.Add(pointer.Number, _receiver.Bytes);
+            context.SnapshotFiles.Drop(pointer.Number, effects);
             Respond(_source.From, _source.Number, 0, PortionResponse.Done, effects);
             EndTransfer();
             return;

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Members;
 
 /// <summary>The portions of a snapshot that are in flight (docs/design/snapshots.md#the-window-of-a-snapshot).</summary>
-internal sealed class SnapshotWindow(Settings settings, Limits limits)
+internal sealed partial class SnapshotWindow(Settings settings, Limits limits)
 {
     private readonly int _least = limits.PeerFrameBytes / 8;
     private readonly Ring<(long End, int Bytes, Instant At)> _sent = new(int.MaxValue);

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Storage;
 /// A failure is permanent. After a failed write or flush the state of the file is unknown, and a repeated flush could succeed although the
 /// write was lost (docs/design/storage.md#failed-disk-requests).
 /// </remarks>
-internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
+internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind owner)
 {
     private (DiskTicket Ticket, EffectKind Kind, DiskPlace Place, bool HasEnded)[] _open = new (DiskTicket, EffectKind, DiskPlace, bool)[8];
     private int _first, _end;   // the used part, by ascending tickets; all requests before it have ended

@@ -22,7 +22,7 @@ namespace Quorate.Kernel.Storage;
 /// (docs/design.md#torn-tail-or-corruption).
 /// </para>
 /// </remarks>
-internal sealed class Journal
+internal sealed partial class Journal
 {
     /// <summary>How long the journal must be idle before a tail mark is written.</summary>
     public static readonly TimeSpan IdleMarkDelay = TimeSpan.FromMilliseconds(10);

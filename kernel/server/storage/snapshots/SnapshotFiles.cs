@@ -7,7 +7,7 @@ internal readonly record struct SnapshotSpan(ulong Number, long Bytes);
 /// <param name="tickets">Issues the tickets.</param>
 /// <param name="present">The existing snapshots.</param>
 /// <param name="next">The number of the next snapshot. No snapshot has had it.</param>
-internal sealed class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpan> present, ulong next)
+internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpan> present, ulong next)
 {
     private readonly DiskRequests _disk = new(tickets, DiskFileKind.Snapshot);
     private readonly List<SnapshotSpan> _present = new(present);
@@ -74,7 +74,8 @@ internal sealed class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpa
     /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
     public bool Completed(DiskTicket ticket, DiskOutcome outcome) => _disk.Completed(ticket, outcome);
 
-    private void Drop(ulong number, Effects effects)
+    /// <summary>Deletes a snapshot that no superblock names and nobody reads.</summary>
+    public void Drop(ulong number, Effects effects)
     {
         Invariant.Holds(!_pinned.Contains(number));
         _disk.Drop(effects, new(DiskFileKind.Snapshot, number));

@@ -19,7 +19,7 @@ internal enum SnapshotProgress : byte
 /// <param name="bytesInFlightLimit">The size of outstanding writes from which on <see cref="IsFull"/> is set.</param>
 /// <param name="tickets">Issues the tickets.</param>
 /// <param name="owner">The owner of the tickets, by which completions find their way back.</param>
-internal abstract class SnapshotOutput(int bytesInFlightLimit, DiskTickets tickets, DiskFileKind owner)
+internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTickets tickets, DiskFileKind owner)
 {
     private DiskRequests _disk = new(tickets, owner);
     private DiskFile _file;

@@ -59,6 +59,21 @@ public sealed class PurityTests
     }
 
     [Fact]
+    public void Production_code_runs_no_self_check_except_the_audit_of_a_tree()
+    {
+        string[] calls = [".CheckInvariants(", ".CheckBaseline(", ".CheckContent("];
+        var callers =
+            from path in MarkdownFile.Files("*.cs")
+            let folders = Path.GetRelativePath(DotnetCommand.Root, path).Split(Path.DirectorySeparatorChar)
+            where folders[0] is "kernel" or "hosts" && !folders.Contains("simulation.hosting")
+            where !path.EndsWith(".Invariants.cs", StringComparison.Ordinal)
+            let text = File.ReadAllText(path)
+            where calls.Any(call => text.Contains(call, StringComparison.Ordinal))
+            select Path.GetFileName(path);
+        Assert.Equal(["StateAudit.cs", "Tree.Audit.cs"], callers.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public void Folders_refer_only_to_folders_below_them()
     {
         using var core = Compiled("Quorate.Core");

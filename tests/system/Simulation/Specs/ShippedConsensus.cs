@@ -89,7 +89,7 @@ internal sealed class ShippedConsensus
         _world.Start(id, repairTarget: _targets[id]);
     }
 
-    /// <summary>Lets a corrupt server time out. A restart would set its clock back, so the model fetches only after all faults.</summary>
+    /// <summary>Lets a corrupt server time out. The model fetches only after all faults.</summary>
     private void Fetch(RaftMember source, RaftMember corrupt)
     {
         corrupt.Now = corrupt.Now with { Instant = corrupt.Raft.NextDeadline };

@@ -3,7 +3,7 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>The statistics of a connection that the four-letter words show. Times are in milliseconds.</summary>
-internal struct ConnectionStatistics
+internal partial struct ConnectionStatistics
 {
     public static readonly ConnectionStatistics Fresh = new() { LastCxid = -1, LastZxid = new(-1) };
 

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>The watch events that <see cref="Connections"/> sends later on a connection.</summary>
-internal struct DelayedEvents
+internal partial struct DelayedEvents
 {
     private List<byte[]>? _frames;
 

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The unanswered requests of a connection in the <see cref="Pipeline"/>, oldest first.</summary>
 /// <remarks>Pings, auth and sasl packets are never in this queue.</remarks>
-internal struct RequestQueue()
+internal partial struct RequestQueue()
 {
     private readonly Ring<Request> _requests = new(int.MaxValue);
     private int _withdrawnReads;   // their places in the pipeline's queue of ready reads are void

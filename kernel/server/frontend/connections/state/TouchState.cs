@@ -42,6 +42,8 @@ internal struct TouchState()
 
     public void QueueForReport() => HasTouchToReport = true;
 
+    public void CancelReport() => HasTouchToReport = false;
+
     /// <summary>Records that the touch is in the report with this number.</summary>
     public void Reported(ulong number)
     {

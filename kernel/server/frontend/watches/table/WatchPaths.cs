@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The watched paths, each stored once. Only <see cref="Shrink"/> changes the number of a path.</summary>
 /// <remarks>The key is the path and not the znode, since a watch may be set before its znode exists.</remarks>
-internal sealed class WatchPaths : IBlobOwners
+internal sealed partial class WatchPaths : IBlobOwners
 {
     public const int None = Tree.None;
 

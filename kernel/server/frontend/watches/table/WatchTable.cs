@@ -25,7 +25,7 @@ internal enum WatchKinds : byte
 /// An entry is in three lists at once: the watches of its path (persistent ones first), those of its connection, and a hash bucket of the
 /// pair. So closing a connection costs only its own watches, and no watch is an object. All tables grow in small steps.
 /// </remarks>
-internal sealed class WatchTable
+internal sealed partial class WatchTable
 {
     public const int None = Tree.None;
 

@@ -1,0 +1,63 @@
+namespace Quorate.Kernel.Recipes;
+
+internal sealed partial class Contender
+{
+    /// <summary>Checks the state between two steps (docs/design/invariants.md).</summary>
+    /// <remarks>Unless it pauses, a contender always has a request, a watch or a timer that will wake it.</remarks>
+    public void CheckInvariants()
+    {
+        if (IsOver)
+            return;
+
+        // With two znodes in the queue, the contender would wait for itself.
+        if (_creating != 0)
+            Invariant.Holds(_ownName is null && !_isCreateUnknown && _searching == 0);
+        if (_ownName is not null)
+            Invariant.Holds(Name.StartsWith(_prefix) && !_isCreateUnknown);
+        if (_deleting != 0)
+            Invariant.Holds(_phase == Phase.Releasing && _ownName is not null);
+        if (_isOverloaded)
+            Invariant.Holds(DueAt(Instant.Never) <= _pausesUntil);
+
+        if (_phase == Phase.Joining)
+            CheckJoining();
+        else if (_phase == Phase.Releasing)
+            Invariant.Holds(_isOverloaded || _creating != 0 || _searching != 0 || _deleting != 0);
+        else
+            CheckQueued();
+    }
+
+    private void CheckJoining()
+    {
+        Invariant.Holds(_ownName is null && !_isWatched && !_isListed && !_wasFenced && _isQueueStale);
+        Invariant.Holds(_verifying == 0 && _listing == 0 && _predecessors.Count == 0);
+        Invariant.Holds(_isOverloaded || _creating != 0 || _searching != 0);
+        Invariant.Holds(DueAt(Instant.Never) <= GivesUpAt);
+    }
+
+    private void CheckQueued()
+    {
+        Invariant.Holds(_ownName is not null && _predecessors.Find(_ownName) < 0);
+        Invariant.Holds(_isOverloaded || _isWatched || _verifying != 0);
+        Invariant.Holds(IsHolder == (Guard is not null));
+        if (IsHolder)
+            Invariant.Holds(_isListed && !_wasFenced);
+        else if (!_isOverloaded)
+            CheckWaiting();
+    }
+
+    private void CheckWaiting()
+    {
+        Invariant.Holds(DueAt(Instant.Never) <= GivesUpAt);
+        if (_listing != 0 || _verifying != 0)
+            return;
+        Invariant.Holds(_isListed && !_isQueueStale);
+        if (_predecessors.IsOwnTurn)
+        {
+            Invariant.Holds(_wasFenced && DueAt(Instant.Never) <= _pausesUntil);
+            return;
+        }
+        for (var i = 0; i < _predecessors.Count; i++)
+            Invariant.Holds(_predecessors[i].IsWatched || _predecessors[i].ReadTicket != 0);
+    }
+}

@@ -1,0 +1,80 @@
+namespace Quorate.Kernel;
+
+public sealed partial class Server
+{
+    /// <summary>Roughly how many items <see cref="CheckInvariants"/> visits. Callers check a large state less often.</summary>
+    internal long CheckedItems => Items.Count + (_lifecycle.IsRecovered ? _context.Front.ItemCount + _context.Front.Connections.Slots : 0);
+
+    /// <summary>Checks all parts but the tree, between two batches (docs/design/invariants.md). No production host calls it.</summary>
+    /// <exception cref="BrokenInvariantException">The state is inconsistent.</exception>
+    internal void CheckInvariants()
+    {
+        if (!_lifecycle.IsActive || _raft.Failure is not null)
+            return;
+        Machine.CheckInvariants();
+        _context.Front.CheckInvariants();
+        _context.Journal.CheckInvariants();
+        if (!_lifecycle.IsInEnsemble || _takeover.IsImporting)
+            return;   // consensus has not started
+
+        _raft.CheckInvariants(_context.Now.Instant);
+        Invariant.Holds(Machine.AppliedIndex == _raft.Applied);
+        Invariant.Holds(_context.HardState.State.Term == _raft.Term || _raft.HardStateChanged);
+        _serving.Leaderless.CheckInvariants();
+        _sessions.ReadIndex.CheckInvariants();
+        _proposals.Forwarder.CheckInvariants();
+        _proposals.Proposer.CheckInvariants();
+        _proposals.Housekeeping.CheckInvariants();
+        _proposals.LogWriter.CheckInvariants();
+        _snapshots.Checkpointer.CheckInvariants();
+        _snapshots.Installer.CheckInvariants();
+        _snapshots.CatchUp.CheckInvariants(out var transfers);
+        _context.SnapshotFiles.CheckInvariants(readers: transfers + (Backup.Stage == BackupStage.Ready ? 1 : 0));
+        CheckDeadline();
+    }
+
+    /// <summary>Checks what is too large for <see cref="CheckInvariants"/>: the tree, the digests and a latency histogram.</summary>
+    internal void CheckContent()
+    {
+        Machine.CheckContent();
+        _context.Front?.Statistics.Requests.CheckInvariants();
+    }
+
+    /// <summary>Checks that a serving member retains nothing of its former clients (docs/design/invariants.md#the-baseline).</summary>
+    /// <param name="files">The files in the data directory.</param>
+    /// <exception cref="BrokenInvariantException">Something is left, or the member has not settled yet.</exception>
+    internal void CheckBaseline(ReadOnlySpan<DiskFile> files)
+    {
+        Invariant.Holds(Machine.Sessions.Count == 0 && Machine.Tree.EphemeralCount == 0);
+        _context.Front.CheckBaseline();
+        _raft.CheckBaseline();
+        _sessions.ReadIndex.CheckBaseline();
+        _proposals.Proposer.CheckBaseline();
+        Invariant.Holds(_context.Journal.Idle && _context.HardState.IsIdle && _snapshots.Checkpointer.IsIdle);
+        _snapshots.Installer.CheckBaseline();
+        _snapshots.CatchUp.CheckBaseline();
+        foreach (var file in files)
+        {
+            if (file.Kind == DiskFileKind.Snapshot)
+                Invariant.Holds(_context.HardState.State.Keeps(file.Number));
+            if (file.Kind == DiskFileKind.Journal)
+                Invariant.Holds(_context.Journal.Segments.Exists(segment => segment.Number == file.Number));
+        }
+    }
+
+    /// <summary>Checks that the host will call in time. Other inputs usually hide a missing deadline.</summary>
+    private void CheckDeadline()
+    {
+        var now = _context.Now.Instant;
+        Invariant.Holds(NextDeadline >= now);
+        if (NextDeadline == now || State is ServerState.Stopped)
+            return;
+        Invariant.Holds(ReadyReads == 0 && !HasBlockedEntries && !_context.Front.Pipeline.AnyReadWaits);
+        Invariant.Holds(!_context.Front.Connections.HasUnusedWatches);
+        Invariant.Holds(NextDeadline <= _context.Front.NextDeadline && NextDeadline <= _raft.NextDeadline);
+        Invariant.Holds(NextDeadline <= Forwarder.Deadline && NextDeadline <= _proposals.LogWriter.Deadline);
+        Invariant.Holds(NextDeadline <= _sessions.ReadIndex.Deadline && NextDeadline <= _snapshots.CatchUp.Deadline);
+        if (!_raft.IsAlone)
+            Invariant.Holds(NextDeadline <= now + _context.Settings.HeartbeatInterval);
+    }
+}

@@ -1,0 +1,44 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+internal sealed partial class Connection
+{
+    /// <summary>Whether the connection has a replicated session.</summary>
+    public bool IsAttached => State is ConnectionState.Established or ConnectionState.Closing;
+
+    /// <summary>The unanswered frames of an attached connection that are not in its request queue.</summary>
+    public int UnansweredPings => IsAttached ? Traffic.Unanswered - Requests.Count : 0;
+
+    public void CheckInvariants()
+    {
+        Invariant.Holds(!IsGone && IsAttached == (Row != Sessions.None));
+        Invariant.Holds(_earlyFrames is null || State == ConnectionState.Connecting);
+        Invariant.Holds(Requests.Count == 0 || IsAttached || IsReadOnly);
+        Requests.CheckInvariants(orderedPings: AsksForConfirmedPongs ? 0 : UnansweredPings);
+        Statistics.CheckInvariants();
+        CheckUnanswered();
+
+        // Buffers are counted when a frame arrives, and may have shrunk since.
+        Invariant.Holds(State == ConnectionState.Fresh || Traffic.BufferBytes >= BufferBytes);
+    }
+
+    private void CheckUnanswered()
+    {
+        var frames = Requests.Count;
+        var bytes = 0;
+        foreach (ref readonly var request in Requests.Uncounted)
+            bytes += RequestHeader.Length + request.Length;
+        var early = new JuteReader(_earlyFrames is null ? [] : _earlyFrames.Written);
+        while (!early.Rest.IsEmpty && !early.Failed)
+        {
+            frames++;
+            bytes += early.Buffer(out _).Length;
+            early.Bool();
+        }
+        if (UnansweredPings > 0)
+            Invariant.Holds(Traffic.UnansweredBytes >= bytes + UnansweredPings * RequestHeader.Length);
+        else
+            Invariant.Holds(Traffic.Unanswered == frames && Traffic.UnansweredBytes == bytes);
+    }
+}

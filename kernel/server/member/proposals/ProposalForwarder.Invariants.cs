@@ -1,0 +1,17 @@
+namespace Quorate.Kernel.Members;
+
+internal sealed partial class ProposalForwarder
+{
+    /// <summary>Checks that only a refusal delays a proposal, and that a lost one will be sent again.</summary>
+    public void CheckInvariants()
+    {
+        var now = context.Now.Instant;
+        _proposals.CheckInvariants(now);
+        if (!context.Leader.IsAnother)
+            return;
+        if (HasUnsent)
+            Invariant.Holds(now < _sendAt && _sendAt <= now + context.Settings.HeartbeatInterval && Deadline == _sendAt);
+        else if (_proposals.IsUnderWay)
+            Invariant.Holds(Deadline <= now + _raft.ElectionTimeout);
+    }
+}

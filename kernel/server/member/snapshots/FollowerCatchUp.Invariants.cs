@@ -1,0 +1,33 @@
+namespace Quorate.Kernel.Members;
+
+internal sealed partial class FollowerCatchUp
+{
+    /// <summary>Checks that each catch-up waits for the disk or a deadline, and that no waiting follower is forgotten.</summary>
+    /// <param name="transfers">The number of snapshots that are being sent.</param>
+    public void CheckInvariants(out int transfers)
+    {
+        transfers = 0;
+        for (var id = 1; id < _end; id++)
+        {
+            if (_catchUps[id] is not { } catchUp)
+                continue;
+            Invariant.Holds(!catchUp.IsEnded);
+            Invariant.Holds((catchUp.From != LogIndex.Zero) == catchUp.Reader.IsReading);
+            if (_raft.AwaitsSnapshot(new((byte)id)))
+                Invariant.Holds(catchUp.WantsSnapshot || catchUp.Source is not null);
+            if (catchUp.Source is not { } source)
+                continue;
+            transfers++;
+            catchUp.Window.CheckInvariants();
+            Invariant.Holds(_raft.Role == Role.Leader || context.Now.Instant < catchUp.RepairsUntil);
+            Invariant.Holds(source.Bytes == context.SnapshotFiles.BytesOf(source.Pointer.Number));
+            Invariant.Holds(source.IsReading || Deadline <= context.Now.Instant + _raft.ElectionTimeout);
+        }
+    }
+
+    public void CheckBaseline()
+    {
+        foreach (var catchUp in _catchUps)
+            Invariant.Holds(catchUp is null or { Source: null, WantsSnapshot: false, Reader.IsReading: false });
+    }
+}

@@ -1,0 +1,67 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of leaks. After all other checks, the clients exit and an operator closes their sessions. Each current member that serves
+/// must then return to its baseline (kernel/docs/design/invariants.md#the-baseline).
+/// </summary>
+internal sealed class Baseline(World world) : Checker
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Ends all clients, and lets time pass until nothing is left of them. The world must be at rest.</summary>
+    public void Run()
+    {
+        world.Checkers.Write("all clients exit, and an operator closes their sessions.");
+        foreach (var client in world.Actors)
+            client.ExitForGood();
+
+        // Only timers end a half-open handshake, the throttle's touches, and a transfer to a member that stays down.
+        var timeouts = world.Members.Max(static member => member.Settings.MinSessionTimeout + member.Settings.HandshakeTimeout);
+        var due = world.Now + timeouts + Kernel.Members.FollowerCatchUp.ResumeTimeout + world.Liveness.RestLimit;
+        string? leftover;
+        do
+        {
+            CloseConnectionsAndSessions();
+            if (!world.RunUntil(world.Now + CheckInterval))
+                return;
+            leftover = world.Members.Where(IsServingMember).Select(FindLeftover).FirstOrDefault(static text => text is not null);
+        }
+        while ((leftover is not null || world.Leader is null) && world.Now < due);
+        if (leftover is not null)
+            Report(leftover);
+    }
+
+    /// <summary>Also ends the new clients of the healed phase. It is repeated, because handshakes in flight still open sessions.</summary>
+    private void CloseConnectionsAndSessions()
+    {
+        foreach (var link in world.Network.Clients.ToList())
+            link.Client.ExitForGood();
+        if (world.Leader is not { Server.Machine.Sessions: var sessions } leader)
+            return;
+        Span<byte> id = stackalloc byte[sizeof(long)];
+        for (var row = 0; row < sessions.Rows; row++)
+        {
+            var session = sessions.Peek(row).Id;
+            if (session == SessionId.None)
+                continue;
+            BinaryPrimitives.WriteInt64LittleEndian(id, session.Value);
+            leader.Ask(OperatorRequest.ExpireSession, id);
+        }
+    }
+
+    private static bool IsServingMember(MemberComputer member) =>
+        member.Server is { State: ServerState.Serving, WritesAreStopped: false, Raft.IsMember: true };
+
+    private static string? FindLeftover(MemberComputer member)
+    {
+        try
+        {
+            member.CheckBaseline();
+            return null;
+        }
+        catch (BrokenInvariantException e)
+        {
+            return $"All clients have left, but {member.Name} does not return to its baseline. {StateInvariants.Describe(e)}";
+        }
+    }
+}
