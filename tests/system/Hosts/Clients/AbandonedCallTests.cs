@@ -124,7 +124,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         await using var taker = await QuorateSession.ConnectAsync(Options with { Transport = transport }, Cancel);
         var taking = taker.Queue("/queue").TryDequeueAsync(Cancel).AsTask();
         await transport.HasCut.Task.WaitAsync(TestTimeout, Cancel);
-        _ = taker.Id;   // waits for the event that has sent the delete, and sets its timer
+        _ = taker.Id;   // takes the client's lock, and so waits until the delete's timer is set
         Advance(RequestTimeout);
         Assert.False(taking.IsCompleted, "the reply may still come");
         AdvanceUntil(SessionState.Suspended);
@@ -137,11 +137,11 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     private static async Task Fails<T>(Task call, string says) where T : QuorateException =>
         Assert.Contains(says, (await Assert.ThrowsAsync<T>(() => call.WaitAsync(TestTimeout, Cancel))).Message, StringComparison.Ordinal);
 
-    /// <summary>Advances the time, after the client has taken the calls so far.</summary>
+    /// <summary>Advances the clock after the client has processed all calls submitted so far.</summary>
     private void Advance(TimeSpan span)
     {
         ((ICompletionOwner)_client).ProcessSubmitted();
-        _ = _client.Id;   // takes the client's lock, under which another thread may be taking them
+        _ = _client.Id;   // takes the client's lock, in case another thread is still processing the calls
         _ensemble.Advance(span);
     }
 

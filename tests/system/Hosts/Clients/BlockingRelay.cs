@@ -25,7 +25,7 @@ internal sealed class BlockingRelay : IDisposable
     /// <summary>Returns the connection to the server that has this local port.</summary>
     public Socket SocketAt(int port) => _sockets.Last(socket => socket.LocalEndPoint is IPEndPoint local && local.Port == port);
 
-    /// <summary>Ends the connections so far.</summary>
+    /// <summary>Closes all existing connections. New connections are still accepted.</summary>
     public void Break()
     {
         foreach (var socket in _sockets.ToArray())

@@ -42,7 +42,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
     {
         Tools.NeedOpenSsl();
         await using var server = await Start(Cancel);
-        // The first handshake of a server may take long. The later ones fail within their timeout.
+        // Warm up the server: its first handshake may take longer than the short connect timeout used below.
         var bobs = At(server) with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["bob.crt"], Authority["bob.key"]) };
         await (await QuorateSession.ConnectAsync(bobs, Cancel)).DisposeAsync();
         var briefly = At(server) with { ConnectTimeout = TimeSpan.FromSeconds(4) };

@@ -22,7 +22,8 @@ public sealed class CloseSessionTests : IDisposable
         await owner.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
         Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Id, other.SessionPassword, cancel));
         Assert.NotNull(await other.ExistsAsync("/mine", cancel));
-        // The owner connects again at once. If it wins, the reply to the close may be lost, and the second attempt finds no session.
+        // The owner reconnects immediately. If it wins that race, the close reply may be lost and the retry finds no session, so the result
+        // is not checked.
         await QuorateSession.CloseSessionAsync(options, owner.Id, owner.SessionPassword, cancel);
         Assert.Null(await other.ExistsAsync("/mine", cancel));
         Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Id, owner.SessionPassword, cancel));

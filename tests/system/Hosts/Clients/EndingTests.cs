@@ -167,7 +167,7 @@ public class EndingTests
         }
     }
 
-    // The event reports the tasks of the whole process. Tasks of earlier tests may fail or be collected at any later time.
+    // Runs in its own process, because UnobservedTaskException is process-wide and would also report tasks of earlier tests.
     [Fact]
     public Task No_exception_stays_unobserved() => OwnProcess.Run(static async () =>
     {

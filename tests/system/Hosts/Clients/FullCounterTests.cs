@@ -2,7 +2,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Recipes on paths whose sequence counter ends, with Quorate and with the real ZooKeeper.</summary>
+/// <summary>Recipes on paths whose sequence counter reaches int.MaxValue, with Quorate and with the real ZooKeeper.</summary>
 [Slow]
 public sealed class FullCounterTests
 {

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Recipes;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Leases and waits, and the exceptions at their end, with an in-memory ensemble.</summary>
+/// <summary>How leases and pending waits end, and which exceptions callers get, with an in-memory cluster.</summary>
 public class LeaseTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
@@ -45,7 +45,7 @@ public class LeaseTests
         await first.DisposeAsync();
         foreach (var next in waiting)
             await (await next.WaitAsync(TestTimeout, Cancel)).DisposeAsync();
-        Assert.InRange(transport.BytesReceived, 1, Waiters * 1500);   // one list of the queue has 18,000 bytes
+        Assert.InRange(transport.BytesReceived, 1, Waiters * 1500);   // listing all waiters once takes 18,000 bytes
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public class LeaseTests
         }
         await held.CancellationToken.WhenFired();
         Assert.False(held.MayAct);
-        // Whichever comes first.
+        // The client may see either the session expiry or the deletion of its znode first.
         Assert.True(held.EndReason is LeaseEndReason.SessionOver or LeaseEndReason.Deleted, held.EndReason.ToString());
         Assert.InRange(held.Handle.Deadline.Ticks, 1, client.Now.Ticks);
     }

@@ -3,7 +3,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Data that are longer than the servers accept, with a client that does not know their jute.maxbuffer.</summary>
+/// <summary>Data that exceeds the servers' jute.maxbuffer, sent by a client that does not know this limit.</summary>
 public sealed class LongDataTests : IDisposable
 {
     private const int FrameBytes = 4096;

@@ -58,7 +58,7 @@ public abstract class OutageTests : IAsyncLifetime
         await master.Transaction().Create("/done").CommitAsync(Cancel);
     }
 
-    /// <summary>The server's zxids start again, so it disconnects clients that have seen later ones.</summary>
+    /// <summary>The wiped server restarts its zxids, so it disconnects clients that have seen higher zxids.</summary>
     [Fact]
     public async Task When_the_server_has_lost_its_data_the_session_ends_and_another_follows()
     {
@@ -90,7 +90,7 @@ public abstract class OutageTests : IAsyncLifetime
         _server.Signal(Signals.Stop);
         var write = client.CreateAsync("/maybe", cancellationToken: Cancel).AsTask();
         var read = client.ExistsAsync("/maybe", Cancel).AsTask();
-        // The client refuses it once those two have been sent.
+        // The client rejects a third request only after it has sent the first two.
         await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/more", Cancel));
         await _server.Kill();
         var unknown = await Record.ExceptionAsync(() => write);

@@ -52,7 +52,7 @@ public class ReconnectTests
             member.Pause();
         var write = client.CreateAsync("/maybe", cancellationToken: Cancel);
         var read = client.ExistsAsync("/maybe", Cancel);
-        // The client refuses it once those two have been sent.
+        // The client rejects a third request only after it has sent the first two.
         await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/more", Cancel));
         foreach (var member in ensemble.Members)
             member.Kill();
@@ -130,7 +130,7 @@ public class ReconnectTests
         await watch.DisposeAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60), Cancel);
         ensemble.Members[0].Restart();
 
-        // The removal continues in the background, so a question can overtake it.
+        // The watch is removed in the background, so HasWatchAsync may still find it at first.
         for (var looks = 1; await RecipeRetries.Retry(() => client.HasWatchAsync("/w", WatcherType.Any, Cancel)); looks++)
         {
             Assert.True(looks < 3000, "The watch was not removed.");

@@ -14,8 +14,9 @@ namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>Session files, witnesses and restarted processes, with real processes and a real server.</summary>
 /// <remarks>
-/// The test opens the sessions, and their files name processes that only sleep. The sessions lose their connections at once, and outlast
-/// the test. To show that a witness does nothing, a test lets it close a later session first.
+/// The test opens each session itself, and its session file names a sleep process as the owner. The sessions are disconnected immediately,
+/// and their timeout outlasts the test. To show that a witness has left a session alone, a test first waits for it to close a later
+/// session.
 /// </remarks>
 [Slow]
 [SupportedOSPlatform("linux")]
@@ -36,7 +37,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     private QuorateOptions Options =>
         new() { ConnectionString = $"127.0.0.1:{_server!.Port}", SessionTimeout = Long, CloseTimeout = Long, ConnectTimeout = Long };
 
-    /// <summary>The server demands an identity, so all tests also show that it is presented.</summary>
+    /// <summary>The server requires authentication, so every test also shows that the witness sends its credential.</summary>
     public async ValueTask InitializeAsync()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "a witness needs Linux");
@@ -99,7 +100,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
             await AssertClosed(file);
     }
 
-    /// <summary>QEMU shows a thread the time at which its emulation began, or 0.</summary>
+    /// <summary>Under QEMU, a process reads a false start time for itself: the time when its emulation began, or 0.</summary>
     [Fact]
     public async Task A_start_time_that_an_emulator_has_made_up_is_no_proof()
     {
@@ -269,14 +270,14 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         await using (var watch = await _observer.WatchAsync($"/{predecessor.Session}", cancellationToken: cancel))
         {
             await host.Services.GetRequiredService<QuorateConnection>().GetSessionAsync(cancel);
-            if (await IsOpen(predecessor))   // on a busy machine, the application does not wait for it
+            if (await IsOpen(predecessor))   // on a busy machine, the application may not wait for the old session to close
                 await watch.FirstAsync(cancel);
         }
         Assert.Equal((false, true), (await IsOpen(predecessor), await IsOpen(sibling)));
         await host.StopAsync(cancel);
     }
 
-    /// <summary>In a new PID namespace, the old /proc shows another process under the same number.</summary>
+    /// <summary>In a new PID namespace, the inherited /proc shows a different process under the same pid.</summary>
     [Theory(Timeout = 300_000)]
     [InlineData("--mount", "mount -t tmpfs hidden /proc/$!")]
     [InlineData("--pid", "true")]
@@ -365,7 +366,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
 
     private async Task AssertUntouched(params SessionFile[] files)
     {
-        // The first of these may be read in the same look as the files.
+        // Close two sessions, because the first may be found in the same directory scan as the files under test.
         await AssertClosed(await Hold(Dead()));
         await AssertClosed(await Hold(Dead()));
         foreach (var file in files)

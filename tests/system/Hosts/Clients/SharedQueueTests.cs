@@ -4,7 +4,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// Queues that clients share with programs that use Curator or kazoo. Each waits for the other, in both orders, with Quorate and with
+/// Locks and elections that the .NET client shares with Curator or kazoo. Each side waits for the other in turn, with Quorate and with
 /// ZooKeeper.
 /// </summary>
 public abstract class SharedQueueTests : TwoServers
@@ -21,8 +21,8 @@ public abstract class SharedQueueTests : TwoServers
     public async Task With_kazoo(string other, string ours)
     {
         Tools.NeedKazoo();
-        // A reader of kazoo waits for the last writer, even for one behind it. So a reader with a writer ahead of it must have none behind
-        // it.
+        // A kazoo reader waits for the last writer in the queue, even if that writer queued after it. To avoid a deadlock, no writer may
+        // queue after a waiting kazoo reader.
         await TakeTurns(LeaseLayout.Kazoo, ours, isFollowed: other != "read", (server, path) => new(Tools.PythonWithKazoo!)
         {
             ArgumentList = { "-B", Script.PathOf("queue_holder.py"), server, other, path },

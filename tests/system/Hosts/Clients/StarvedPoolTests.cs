@@ -3,7 +3,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Holders in a process whose thread pool runs nothing at all.</summary>
+/// <summary>Lease holders in a process whose thread pool is completely starved.</summary>
 [Slow]
 public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<TlsAuthority>
 {
@@ -47,7 +47,7 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
             hanging.ResignAfter(TimeSpan.FromMilliseconds(1));
             Until(() => hanging.CancellationToken.IsCancellationRequested && hanging.EndReason == LeaseEndReason.Released, "resignation");
 
-            // The first move of the deadline may come from the handshake. The second needs a pong on the new connection.
+            // Wait for two deadline extensions: the first may come from the handshake, but the second needs a pong on the new connection.
             plain.Break();
             secure.Break();
             for (var move = 0; move < 2; move++)

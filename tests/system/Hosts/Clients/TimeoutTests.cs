@@ -2,7 +2,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Timeouts of locks, semaphores and elections: zero, infinite, and shorter than the reply of a server takes.</summary>
+/// <summary>Timeouts of locks, semaphores and elections: zero, infinite, and shorter than a round trip to the server.</summary>
 public sealed class TimeoutTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
@@ -42,7 +42,7 @@ public sealed class TimeoutTests
             else
                 foreach (var brief in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromMilliseconds(50)])
                     Assert.Null(await acquire(other, brief));
-            await other.ExistsAsync("/", Cancel);   // its reply follows that of the delete by which the client leaves the queue
+            await other.ExistsAsync("/", Cancel);   // replies are ordered, so this waits until the client's lock znode is deleted
         }
         // A client that timed out has left the queue, so the next one gets the lock.
         await using var last = await acquire(other, TimeSpan.Zero);

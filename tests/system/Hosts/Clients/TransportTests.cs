@@ -4,7 +4,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Connections without a client, and how they end.</summary>
+/// <summary>The transports on their own, without a client: how connections are closed.</summary>
 public class TransportTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);

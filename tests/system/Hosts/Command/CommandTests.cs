@@ -64,7 +64,7 @@ public sealed class CommandTests : IDisposable
         Assert.Equal((1, "", error), (code, output, errors.TrimEnd()));
     }
 
-    /// <summary>The second server finds the usual port of the console taken, by the first one or by another program.</summary>
+    /// <summary>At least one server finds the default console port in use, by the other server or by another program.</summary>
     [Fact]
     public async Task Servers_without_a_configuration_file_each_open_a_web_console_on_loopback()
     {
@@ -253,8 +253,8 @@ public sealed class CommandTests : IDisposable
     private static Process Start(params string[] arguments) => Start(Tools.StartOf(QuorateProcess.CommandFile(), arguments));
 
     /// <summary>
-    /// Starts a process that does not ignore SIGINT. A shell lets its background processes ignore it, and these tests and all their child
-    /// processes may inherit that.
+    /// Starts a process with the default SIGINT handling. Shells start background jobs with SIGINT ignored, which the test process and its
+    /// children may have inherited.
     /// </summary>
     private static Process StartListeningToSignals(params string[] arguments) => OperatingSystem.IsLinux()
         ? Start(new ProcessStartInfo("env", ["--default-signal=INT", Tools.Dotnet, QuorateProcess.CommandFile(), .. arguments]))

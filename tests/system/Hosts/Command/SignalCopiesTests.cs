@@ -3,7 +3,9 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>Each kill counts once, whichever processes of a job it reaches, and in whichever order they notice it.</summary>
+/// <summary>
+/// Signal deduplication: each kill(2) call counts once, no matter which of a job's processes receive it or in what order.
+/// </summary>
 public sealed class SignalCopiesTests
 {
     private const int Term = Supervisor.Terminate;

@@ -3,7 +3,7 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>The decisions of quorate lock, elect and register, for any order and timing of what can happen to a program.</summary>
+/// <summary>The supervisor of quorate lock, elect and register, for any order and timing of events.</summary>
 public sealed class SupervisorTests
 {
     private static readonly Gen<TimeSpan> Times = Gen.OneOf(Gen.Const(0), Gen.Int[0, 400], Gen.Int[0, 6000]).Select(Milliseconds);
@@ -105,7 +105,7 @@ public sealed class SupervisorTests
         Assert.Equal([(JobAction.Kill, 0)], supervisor.Decide(Milliseconds(9701 - 4 * search)));
     });
 
-    /// <summary>Returns when a host sends SIGTERM and SIGKILL, if it plans to decide every 50 ms and has 2.5 s of grace.</summary>
+    /// <summary>Returns the times of SIGTERM and SIGKILL for a host that polls every 50 ms and has a 2.5 s grace period.</summary>
     private static (TimeSpan Terminated, TimeSpan Killed) EndOfLease(TimeSpan leaseEnd, Func<int, TimeSpan> delayOfTurn)
     {
         var supervisor = new Supervisor();
@@ -123,7 +123,7 @@ public sealed class SupervisorTests
 
     private static TimeSpan Milliseconds(int count) => TimeSpan.FromMilliseconds(count);
 
-    /// <summary>A host that is never late, and what an observer of its program knows.</summary>
+    /// <summary>Drives a supervisor without scheduling delays, and checks each action against a model of the program's state.</summary>
     private sealed class World(JobTimes times, HashSet<JobAction> seen)
     {
         private const int Hangup = 1;

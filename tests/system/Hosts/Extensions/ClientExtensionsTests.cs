@@ -116,7 +116,9 @@ public class ClientExtensionsTests
         }
     }
 
-    /// <summary>Sends requests until the expected instance replies. A new instance is known with a short delay.</summary>
+    /// <summary>
+    /// Sends requests until the expected instance replies, because discovery sees a new instance only after a short delay.
+    /// </summary>
     private static async Task<string> Until(HttpClient http, string expected)
     {
         while (true)
@@ -306,7 +308,7 @@ public class ClientExtensionsTests
         using var host = builder.Build();
         await host.StartAsync(Cancel);
         await Until(() => log.Says("/app/Secrets/Database", "does not allow reading") && builder.Configuration["Limit"] == "1");
-        Assert.Null(builder.Configuration["Secrets"]);   // not an empty value, although it has no children that can be read
+        Assert.Null(builder.Configuration["Secrets"]);   // null rather than empty, although the znode has no readable children
         await host.StopAsync(Cancel);
     }
 
@@ -363,7 +365,7 @@ public class ClientExtensionsTests
         Assert.Equal("1", settings["Limit"]);
     }
 
-    /// <summary>After that, all clients read their znodes again, and notice missing permissions.</summary>
+    /// <summary>Forces a reconnect, which makes all clients reread their znodes and notice changed ACLs.</summary>
     private static void BreakConnections(MemoryEnsemble ensemble)
     {
         ensemble.Members[0].Kill();

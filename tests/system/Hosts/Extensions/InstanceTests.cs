@@ -190,7 +190,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     /// <summary>
-    /// Its services hold locks until they are stopped. The server must stop after them, whatever the order of registration.
+    /// The application's services hold locks until they stop, so the embedded server must stop last, regardless of registration order.
     /// </summary>
     [Theory]
     [InlineData(true)]
@@ -230,7 +230,7 @@ public sealed class InstanceTests : IDisposable
         var clock = Stopwatch.StartNew();
         settings.AddQuorate(
             "/settings", optional: true, static options => options.ConnectionString = $"127.0.0.1:{ServerProcess.FreePort()}");
-        Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(10));   // and not the 30 s of ConnectTimeout
+        Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(10));   // well below the ConnectTimeout of 30 s
         Assert.Null(settings["Limit"]);
     }
 
@@ -256,7 +256,7 @@ public sealed class InstanceTests : IDisposable
         return found!;
     }
 
-    /// <summary>A web server that reports addresses on which this computer could not listen.</summary>
+    /// <summary>A fake web server that only reports addresses, so tests can use addresses that this machine does not have.</summary>
     private sealed class Listening(params string[] addresses) : IServer, IServerAddressesFeature
     {
         public IFeatureCollection Features => new FeatureCollection { [typeof(IServerAddressesFeature)] = this };

@@ -18,7 +18,7 @@ public sealed class JobRulesTests
             ("Australia/Lord_Howe", "2024-04-06 15:00Z"), ("Australia/Lord_Howe", "2024-10-05 15:30Z"),
             ("America/Santiago", "2024-04-07 03:00Z"), ("America/Santiago", "2024-09-08 04:00Z"))
         from before in Gen.Int[0, 6 * 3_600_000]
-        let zone = OperatingSystem.IsWindows() ? "UTC" : place.Item1   // without ICU, Windows knows no other of these names
+        let zone = OperatingSystem.IsWindows() ? "UTC" : place.Item1   // without ICU, Windows knows none of the other zones
         select (zone, At(place.Item2).AddMilliseconds(-before));
 
     private static readonly Gen<Visit[]> Histories = (
@@ -232,10 +232,10 @@ public sealed class JobRulesTests
         return zone!;
     }
 
-    /// <summary>A leader that comes after some time, with one clock that may be wrong, and makes at most one attempt.</summary>
+    /// <summary>One leader's turn: it starts after a delay, may see one of the two clocks skewed, and makes at most one attempt.</summary>
     private sealed record Visit(TimeSpan After, TimeSpan Error = default, bool IsInstanceWrong = false, Outcome Outcome = default);
 
-    /// <summary>A job whose steps are carried out at once. It checks each step against the true time.</summary>
+    /// <summary>A model of a job that executes each step immediately and checks it against the true time.</summary>
     private sealed class Job
     {
         private readonly ScheduledJobOptions _options;
@@ -270,7 +270,7 @@ public sealed class JobRulesTests
 
         public void Visit(Visit visit) => Lead(visit);
 
-        /// <summary>Completes all that is due, with right clocks.</summary>
+        /// <summary>Completes all due runs, with accurate clocks.</summary>
         public void Settle(TimeSpan after = default)
         {
             _now += after;

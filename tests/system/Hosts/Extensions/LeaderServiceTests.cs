@@ -8,7 +8,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Leader services in the generic host, in manual time.</summary>
+/// <summary>Leader services in the generic host, with a manual clock.</summary>
 public sealed class LeaderServiceTests : IDisposable
 {
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });

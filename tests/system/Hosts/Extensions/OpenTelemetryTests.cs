@@ -9,7 +9,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>What an exporter receives from an application that does not name the client's sources.</summary>
+/// <summary>The telemetry that is exported when the application does not register the client's meter and activity source itself.</summary>
 [Slow]
 public sealed class OpenTelemetryTests
 {
@@ -58,7 +58,7 @@ public sealed class OpenTelemetryTests
         Assert.Null(Activity.Current);
         await Assert.ThrowsAsync<NoNodeException>(() => connection.Current!.GetDataAsync("/none", Cancel).AsTask());
 
-        // The leader releases its lease before the deadline. That is a loss all the same.
+        // The disconnected leader releases its lease just before the deadline, which still counts as a loss.
         using var stop = new CancellationTokenSource();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => connection.Election("/leader").RunAsync(async leadership =>
         {

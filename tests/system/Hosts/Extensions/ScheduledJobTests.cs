@@ -11,7 +11,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Scheduled jobs in the generic host, in manual time. It starts two seconds before the nightly run.</summary>
+/// <summary>Scheduled jobs in the generic host, with a manual clock that starts two seconds before the nightly run.</summary>
 public sealed class ScheduledJobTests : IDisposable
 {
     private const string Nightly = "0 2 * * *", EachMinute = "* * * * *";
@@ -22,7 +22,7 @@ public sealed class ScheduledJobTests : IDisposable
     private readonly Channel<Call> _calls = Channel.CreateUnbounded<Call>();
     private readonly LogLines _log = new();
 
-    /// <summary>Metrics are those of the process, so each test has a path of its own.</summary>
+    /// <summary>Metrics are process-wide, so each test uses its own job path.</summary>
     private readonly string _path = $"/jobs/{Guid.NewGuid():n}";
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -113,7 +113,7 @@ public sealed class ScheduledJobTests : IDisposable
     {
         var network = new AnswerLosingTransport(new(_ensemble), Encoding.UTF8.GetBytes(wordInRecord));
         using var host = await Start(network: network);
-        // The time must not pass the first run before the schedule has started.
+        // Do not advance the clock past the first due time until the schedule has started.
         if (wordInRecord == "through")
             await network.Lost.Task.WaitAsync(Cancel);
         else
@@ -340,7 +340,7 @@ public sealed class ScheduledJobTests : IDisposable
         string schedule = Nightly, Action<ScheduledJobOptions>? configure = null, ClientTransport? network = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        // The log of health checks would repeat what the tests look for.
+        // The health check service would log the same messages that the tests search for.
         builder.Logging.AddProvider(new LogLinesProvider(_log)).AddFilter("Microsoft", LogLevel.None);
         builder.Services.UseTransport(network ?? new MemoryTransport(_ensemble)).AddSingleton(_calls);
         builder.Services.AddScheduledJob<Job>(_path, schedule, configure);
@@ -400,7 +400,7 @@ public sealed class ScheduledJobTests : IDisposable
         }
     }
 
-    /// <summary>A network whose connection breaks in place of the answer to the first request that contains a word.</summary>
+    /// <summary>A transport that drops the reply to the first request containing a given word, and closes that connection.</summary>
     private sealed class AnswerLosingTransport(MemoryTransport network, byte[] word) : ClientTransport
     {
         public TaskCompletionSource Lost { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -4,7 +4,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Settings from znodes, for an application with a cache folder that starts again.</summary>
+/// <summary>Settings from znodes, when an application with a cache directory restarts.</summary>
 public sealed class SettingsCacheTests : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();

@@ -8,7 +8,7 @@ using static Quorate.Tests.Hosts.Health.Facts;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>Each code has facts that lead to it, a text in problems.txt, a section in the guide, and a test with real servers.</summary>
+/// <summary>Each problem code has a test case, a text in problems.txt, a section in the guide, and a test with real servers.</summary>
 public sealed class CatalogueTests
 {
     private const string Message = "(A message of the kernel or the host, with its advice.)";
@@ -17,7 +17,7 @@ public sealed class CatalogueTests
     private static readonly ListenAddress Port = new("host1", 2181, "clientPort");
     private static readonly EnsembleMember[] Lines = [new(new(1), "host1:2888:3888"), new(new(2), "host2:2888:3888")];
 
-    /// <summary>For each code, what a rule finds in facts that have only this problem.</summary>
+    /// <summary>For each problem code, runs a rule on input that has only this problem.</summary>
     private static readonly Dictionary<string, Func<IEnumerable<Problem?>>> Examples = new()
     {
         ["no-ensemble"] = static () => Check(Healthy with { Members = [] }),
@@ -147,7 +147,7 @@ public sealed class CatalogueTests
         Assert.Fail($"The texts have changed. If that is intended, copy {actual} to tests/system/Hosts/Health.");
     }
 
-    /// <summary>A line of status has no room for the conditions of such a step, so only the guide has it.</summary>
+    /// <summary>Wiping is safe only under conditions that do not fit on a status line, so only the guide may advise it.</summary>
     [Fact]
     public void No_next_step_says_to_empty_a_folder() => Assert.All(Codes, static code =>
         Assert.DoesNotMatch("(?i)move everything|empty|wipe", Examples[code]().Single()!.NextStep));
@@ -190,7 +190,7 @@ public sealed class CatalogueTests
 
     private static Dictionary<string, string> OwnSecret(string hash) => new() { [SettingIds.OwnSecret] = hash };
 
-    /// <summary>Checks member 2, for which member 3 has reported an attempt at a host.</summary>
+    /// <summary>Returns the problem of member 2 after member 3 has reported an attempt to connect to it at the given host.</summary>
     private static Problem Unreached(string host, SocketError error)
     {
         var tried = new PeerAddress(host, 2888);

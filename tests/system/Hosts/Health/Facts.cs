@@ -3,7 +3,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>Three healthy members, as the first one sees them. It leads.</summary>
+/// <summary>The status of a healthy three-member cluster, as seen by member 1, the leader.</summary>
 internal static class Facts
 {
     public static MemberStatus Follower => Member(2, "follower");
@@ -25,7 +25,7 @@ internal static class Facts
     public static MemberStatus[] WithSettings(params Dictionary<string, string>[] settings) =>
         [.. settings.Select(static (own, i) => Member(i + 1, "follower") with { Host = new(null, null, [], Settings: own) })];
 
-    /// <summary>Returns a member for each load of clients.</summary>
+    /// <summary>Returns one member for each client load.</summary>
     public static MemberStatus[] WithLoads(params ClientLoad[] loads) =>
         [.. loads.Select(static (load, i) => Member(i + 1, "follower") with { Host = new(null, null, []) { ClientLoad = load } })];
 

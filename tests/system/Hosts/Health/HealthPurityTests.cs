@@ -3,10 +3,12 @@ using Quorate.Tests.Repository.Purity;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>The rules use no file, socket, clock or task, and nothing of the folder that collects their facts.</summary>
+/// <summary>The health rules use no files, sockets, clocks or tasks, and no types from admin/, which collects their input.</summary>
 public sealed class HealthPurityTests
 {
-    /// <summary>Values from forbidden namespaces, and the id of the thread, which the compiler reads in each iterator.</summary>
+    /// <summary>
+    /// Plain data types from forbidden namespaces, and Environment, because compiler-generated iterators read the thread id.
+    /// </summary>
     private static readonly string[] Allowed =
     [
         "System.Net.IPAddress", "System.Net.IPEndPoint", "System.Net.Sockets.SocketError", "System.Environment",

@@ -8,7 +8,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>Which of several problems a rule chooses, and which changes explain it.</summary>
+/// <summary>Which problem a health rule reports, and which configuration changes in progress keep it from blocking a restart.</summary>
 public sealed class RuleTests
 {
     [Theory]

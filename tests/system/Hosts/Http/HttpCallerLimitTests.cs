@@ -9,7 +9,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Http;
 
-/// <summary>What callers of an HTTP port can cost that do not read their pages.</summary>
+/// <summary>Limits on the resources that HTTP clients can consume by not reading their responses.</summary>
 public sealed class HttpCallerLimitTests
 {
     [Fact]
@@ -49,7 +49,7 @@ public sealed class HttpCallerLimitTests
             await caller.GetStream().WriteAsync(Encoding.ASCII.GetBytes(requests), cancel);
             await asked.Task.WaitAsync(cancel);
         }
-        await Task.Delay(500, cancel);   // a port that closes would take no further request anyway
+        await Task.Delay(500, cancel);   // allow time for further requests to run, since closing the port would prevent them
         await port.Close(cancel);
         Assert.Equal(1, pages);
 
@@ -70,7 +70,7 @@ public sealed class HttpCallerLimitTests
         await using var server = await RunningServer.Start(
             folder.Path, cancel, static options => options with { Http = new() { Admin = new("127.0.0.1", 0, "admin.serverPort") } });
         await using var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", cancel);
-        var data = new byte[1024];   // 6 bytes each in JSON
+        var data = new byte[1024];   // each zero byte takes 6 bytes in JSON
         for (var round = 0; round < 15; round++)
             await Task.WhenAll(Enumerable.Range(100 * round, 100)
                 .Select(i => client.CreateAsync($"/{i}", data, ZnodeKind.Ephemeral, cancellationToken: cancel).AsTask()));

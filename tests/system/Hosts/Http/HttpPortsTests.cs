@@ -33,7 +33,7 @@ public sealed class HttpPortsTests : IDisposable
         var names = text.Split('\n').Where(static line => line.StartsWith("# TYPE ", StringComparison.Ordinal))
             .Select(static line => line.Split(' ')[2]).ToArray();
 
-        // All that ZooKeeper's own alert rules and the usual dashboards read from a single server, but for Java's memory.
+        // The per-server metrics used by ZooKeeper's own alert rules and common dashboards, except for JVM memory.
         string[] wanted =
         [
             "znode_count", "num_alive_connections", "approximate_data_size", "watch_count", "election_time", "open_file_descriptor_count",
@@ -46,7 +46,7 @@ public sealed class HttpPortsTests : IDisposable
         Assert.Contains("\nupdatelatency{quantile=\"0.9\"} ", text, StringComparison.Ordinal);
         Assert.Contains("\nquorate_serving 1\n", text, StringComparison.Ordinal);
 
-        // It may dislike only names that are ZooKeeper's.
+        // promtool may complain only about metric names inherited from ZooKeeper.
         var (_, remarks) = await PrometheusProcess.PromTool(text, Cancel, "check", "metrics");
         Assert.DoesNotContain(
             remarks.Split('\n', StringSplitOptions.RemoveEmptyEntries),
@@ -54,7 +54,7 @@ public sealed class HttpPortsTests : IDisposable
                 || line.StartsWith("process_", StringComparison.Ordinal) || line.StartsWith("dotnet_", StringComparison.Ordinal));
     }
 
-    /// <summary>Only the host knows them.</summary>
+    /// <summary>The host supplies the descriptor counts, so kernel tests cannot cover them.</summary>
     [Fact]
     public async Task Mntr_has_the_file_descriptors()
     {
@@ -122,7 +122,9 @@ public sealed class HttpPortsTests : IDisposable
         Assert.Equal(HttpStatusCode.MethodNotAllowed, answer.StatusCode);
     }
 
-    /// <summary>A web page can let its own host name point to this machine, and then read from it in the browser of an operator.</summary>
+    /// <summary>
+    /// DNS rebinding: a malicious site can resolve its own name to this machine and read the port through an operator's browser.
+    /// </summary>
     [Theory]
     [InlineData("evil.example", HttpStatusCode.Forbidden)]
     [InlineData("127.0.0.1.evil.example:8080", HttpStatusCode.Forbidden)]
@@ -178,15 +180,17 @@ public sealed class HttpPortsTests : IDisposable
             refusal.Message);
     }
 
-    /// <summary>Without its key, an HTTP port is open for this machine alone.</summary>
+    /// <summary>Advice to remove the address key would not do: without it, an HTTP port listens only on loopback.</summary>
     [Fact]
     public void The_advice_for_a_foreign_address_names_the_one_that_stands_for_all() => Assert.EndsWith(
         "or to 0.0.0.0 to listen on all addresses.",
         Assert.Throws<StartRefusedException>(() => new ListenAddress("192.0.2.1", 0, "admin.serverPort").Bind(backlog: 1)).Message,
         StringComparison.Ordinal);
 
-    /// <summary>ZooKeeper's AdminServer is asked the same. Its fields must be there, with values of the same kind.</summary>
-    /// <remarks>Zxids and session ids are the exception: ZooKeeper has numbers, which doubles cannot hold.</remarks>
+    /// <summary>
+    /// Sends the same commands to ZooKeeper's AdminServer. Quorate must return all of its fields, with the same JSON types.
+    /// </summary>
+    /// <remarks>Zxids and session ids are the exception: Quorate sends strings, because a double cannot hold them exactly.</remarks>
     [Slow]
     [Fact]
     public async Task Commands_have_the_fields_of_a_real_ZooKeeper()
@@ -207,7 +211,7 @@ public sealed class HttpPortsTests : IDisposable
         using var onReal = await Prepare(real.Port);
         using var onQuorate = await Prepare(server.Port);
 
-        // Properties of Java classes, or of work that Quorate has not.
+        // Fields that describe Java internals or features that Quorate does not have.
         string[] without = ["server_stats.provider_null", "server_stats.fsync_threshold_exceed_count", "server_stats.non_mtls"];
         string[] commands =
         [
@@ -260,7 +264,7 @@ public sealed class HttpPortsTests : IDisposable
         return client;
     }
 
-    /// <summary>Returns the names of all fields with the kinds of their values. Ids and paths as names count as one.</summary>
+    /// <summary>Returns the name and JSON type of every field. Names that are ids or paths are replaced with "*".</summary>
     private static async Task<HashSet<string>> Fields(Uri url)
     {
         using var answer = JsonDocument.Parse(await Client.GetStringAsync(url, Cancel));

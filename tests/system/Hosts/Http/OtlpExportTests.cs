@@ -9,7 +9,7 @@ namespace Quorate.Tests.Hosts.Http;
 [Slow]
 public sealed class OtlpExportTests
 {
-    /// <summary>The servers of other tests have instruments with the same names, and dispose of them at any time.</summary>
+    /// <summary>Runs in its own process, because the servers of other tests create and dispose instruments with the same names.</summary>
     [Fact]
     public Task Metrics_are_sent_to_the_collector_at_the_latest_when_the_server_stops() => OwnProcess.Run(static async () =>
     {

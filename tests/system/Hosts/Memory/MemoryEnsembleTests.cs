@@ -62,7 +62,7 @@ public class MemoryEnsembleTests
             await client.CreateAsync("/acknowledged", cancellationToken: Cancel);
             member.HangDisk();
             var lost = client.CreateAsync("/in-doubt", cancellationToken: Cancel);
-            // The server refuses it once that one has been sent. Until then, the disk may receive other requests.
+            // The client rejects a second request only after it has sent the create. Until then, the disk may receive other requests.
             await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/", Cancel));
             SpinWait.SpinUntil(() => member.DiskIsAsked);
             member.Kill(power: true);

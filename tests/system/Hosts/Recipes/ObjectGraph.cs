@@ -27,7 +27,7 @@ internal static class ObjectGraph
         return seen.CountBy(static one => one.GetType()).ToDictionary();
     }
 
-    /// <summary>Whether an object leads to the server, or to the rest of the process.</summary>
+    /// <summary>Whether the census must skip an object because it references the server or process-wide state.</summary>
     private static bool IsShared(object value) =>
         value is MemberInfo or Assembly or Thread or ExecutionContext or SynchronizationContext or IServiceProvider
         || value.GetType().Assembly == typeof(MemoryEnsemble).Assembly

@@ -3,7 +3,7 @@ using CsCheck;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>The paths that a reader of a cache's changes compares.</summary>
+/// <summary>The list of recently changed paths, which saves readers of a tree cache from comparing whole snapshots.</summary>
 public sealed class RecentChangesTests
 {
     [Fact]

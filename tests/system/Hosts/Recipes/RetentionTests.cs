@@ -9,12 +9,12 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>Nothing grows with history: after many uses on one connection, objects, timers and watches return to their baseline.</summary>
+/// <summary>Leak tests: after many uses of one connection, the numbers of objects, timers and watches return to their baseline.</summary>
 public sealed class RetentionTests : IAsyncDisposable
 {
     private const int WarmUp = 25, Rounds = 250, RoundsPerReconnect = 50;
 
-    /// <summary>Pools keep their peak size, and a loop may be between two timers or watches when the baseline is taken.</summary>
+    /// <summary>Tolerances: pools keep their peak size, and a loop may briefly have no timer or watch when the baseline is taken.</summary>
     private const int SpareObjects = Rounds / 2, Spare = 4;
 
     private static readonly Dictionary<string, Func<RetentionTests, int, Task>> HostedUses = new()
@@ -58,7 +58,7 @@ public sealed class RetentionTests : IAsyncDisposable
     {
         await Start(use);
         var churn = await RecipeChurn.Open(Connection, Get<ServiceRegistry>(), Cancel);
-        using var lifetime = new CancellationTokenSource();   // like the stopping token of a host, it must collect no callbacks
+        using var lifetime = new CancellationTokenSource();   // long-lived like a host's stopping token, to expose leaked callbacks
         object[] roots = [churn, lifetime, _transport, Get<IEnumerable<IHostedService>>(), Get<IConfiguration>()];
         await Repeat(0, WarmUp);
         var baseline = await Measure(roots);

@@ -2,7 +2,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>What callers know while they, the instances or all lose the ensemble.</summary>
+/// <summary>Service views while the caller, the instances or both are disconnected from the cluster.</summary>
 public sealed class ServiceViewTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

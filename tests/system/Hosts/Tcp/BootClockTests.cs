@@ -9,7 +9,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// The time of a suspension counts on the client's clock and on the server's (kernel/docs/design/client.md#suspended-computers).
+/// Client and server clocks keep counting while the machine is suspended (kernel/docs/design/client.md#suspended-computers).
 /// </summary>
 public class BootClockTests
 {
@@ -37,7 +37,9 @@ public class BootClockTests
         Assert.InRange(clock, before, after);
     }
 
-    /// <summary>The JIT binds such a function when it optimizes a caller, even in a branch that this system never takes.</summary>
+    /// <summary>
+    /// The JIT binds a [SuppressGCTransition] P/Invoke when it optimizes the caller, even in a branch for another operating system.
+    /// </summary>
     [Theory]
     [InlineData(typeof(BootTime))]
     [InlineData(typeof(SystemClock))]

@@ -5,7 +5,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>What fits into the memory for clients, with the costs that the TCP host has for a connection.</summary>
+/// <summary>How many watches and connections fit into the client memory budget, given the TCP host's per-connection cost.</summary>
 public sealed class ClientBudgetTests
 {
     private const int Megabyte = 1 << 20;

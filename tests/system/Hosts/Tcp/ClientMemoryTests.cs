@@ -7,8 +7,8 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// The limits on what a server keeps for clients outside of the kernel: beyond them connections are closed, with the reason in the log, and
-/// the reads, deletes and heartbeats of other clients go on.
+/// Limits on the client memory that a server holds outside the kernel. Connections that exceed them are closed and the reason is logged,
+/// while other clients' reads, deletes and pings still succeed.
 /// </summary>
 public sealed class ClientMemoryTests : IDisposable
 {
@@ -43,7 +43,7 @@ public sealed class ClientMemoryTests : IDisposable
         await _log.Has("partially received requests are using too much memory in total (quorate.maxClientBytes)", Cancel);
         await GoesOn(other);
 
-        // The incomplete requests still fill the limit. They make room for a client that completes its request.
+        // The incomplete requests still fill the budget, but are evicted for a client that completes its request.
         Assert.Equal(0, (await other.Create("/large", new byte[Length], 0, Cancel)).Error);
     }
 
@@ -96,7 +96,7 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    /// <summary>Each socket takes its whole reply, so the process holds nothing.</summary>
+    /// <summary>Each reply fits entirely into its socket's send buffer, so the server process itself buffers nothing.</summary>
     [Fact]
     public async Task Replies_that_lie_in_sockets_count()
     {
@@ -111,7 +111,7 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    /// <summary>The server stops reading from these clients. It has room for the large receive buffers of a few of them.</summary>
+    /// <summary>The server stops reading from these clients. Its budget allows large receive buffers for only a few of them.</summary>
     [Fact]
     public async Task Requests_that_lie_in_sockets_are_bounded()
     {
@@ -163,7 +163,9 @@ public sealed class ClientMemoryTests : IDisposable
             },
         }, _log);
 
-    /// <summary>Lets a herd of clients ask for large znodes with different data. Returns the bytes of each reply.</summary>
+    /// <summary>
+    /// Has many clients request large znodes with distinct data, without reading the replies. Returns the size of one reply.
+    /// </summary>
     private async Task<int> AskWithoutReading(RunningServer server, RawClient writer, int znodes)
     {
         for (var i = 0; i < znodes; i++)
@@ -189,7 +191,7 @@ public sealed class ClientMemoryTests : IDisposable
         Assert.Equal(0, (await other.Delete("/gone", Cancel)).Error);
     }
 
-    /// <summary>Opens a session on a socket with small buffers, so that the system holds little of what is not read.</summary>
+    /// <summary>Opens a session on a socket with small buffers, so that the operating system absorbs little unread data.</summary>
     private async Task<Socket> Greedy(RunningServer server)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
@@ -214,7 +216,7 @@ public sealed class ClientMemoryTests : IDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It has.
+            // The server has closed the connection.
         }
     }
 }

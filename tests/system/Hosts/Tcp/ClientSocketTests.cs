@@ -16,7 +16,7 @@ public sealed class PortableClientSocketTests() : ClientSocketTests(isPolled: fa
 /// <summary>Sockets that the kernel thread polls, as on Linux.</summary>
 public sealed class PolledClientSocketTests() : ClientSocketTests(isPolled: true);
 
-/// <summary>Real sockets. The test replaces the kernel thread.</summary>
+/// <summary>Client connections over real sockets. The test plays the role of the kernel thread.</summary>
 public abstract class ClientSocketTests : IDisposable
 {
     private const int FrameBytesMax = 10_000;
@@ -71,7 +71,7 @@ public abstract class ClientSocketTests : IDisposable
         accepted.Poll(-1, SelectMode.SelectRead);
         var mailbox = new Mailbox<QueuedInput>(64, 1 << 20);
         var services = new ClientServices(mailbox, new(1000, 100_000, 1_000_000), FrameBytesMax, NullLogger.Instance);
-        // Only this thread could count now. It receives the word, since that has arrived.
+        // Holding the lock keeps other threads from counting. "mntr" has already arrived, so Run receives it on this thread.
         lock (FileDescriptors.Counting)
         {
             _ = new ClientSocket(new PlainTransport(accepted), (IPEndPoint)accepted.RemoteEndPoint!, default, services).Run();
@@ -222,7 +222,7 @@ public abstract class ClientSocketTests : IDisposable
         await _gone.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Returns the next input and processes it at once.</summary>
+    /// <summary>Returns the next input and immediately marks it as processed.</summary>
     private QueuedInput Next()
     {
         for (var timeout = Environment.TickCount64 + 60_000; Environment.TickCount64 < timeout;)

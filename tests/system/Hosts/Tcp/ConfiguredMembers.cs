@@ -13,7 +13,9 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     private const int Reconfig = 16;
     private const int Timeout = 30_000;
 
-    /// <summary>With these timeouts, a leader, its reconfig and the clients outlast the stalls of a busy machine.</summary>
+    /// <summary>
+    /// The long timeouts keep stalls on a busy machine from deposing the leader, failing a reconfig or disconnecting clients.
+    /// </summary>
     private const string Settings = "tickTime=500\nreconfigEnabled=true\nskipACL=yes\n4lw.commands.whitelist=*\n"
         + "quorate.electionTimeout=2000\nquorate.leaderlessTimeout=120000\n";
 
@@ -23,7 +25,7 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>The ports for members, by the id of the member that has them initially.</summary>
+    /// <summary>The initial peer ports, indexed by member id.</summary>
     public int[] Peers { get; } = FreePorts();
 
     public int[] Clients { get; } = FreePorts();

@@ -52,7 +52,7 @@ public class DataFolderTests
         Assert.Null(DataFolder.HolderOf(folder["a"]));
     }
 
-    /// <summary>After umount -l, too, the path leads to an empty folder.</summary>
+    /// <summary>Replacing the directory mimics umount -l, after which the path also leads to an empty directory.</summary>
     [Fact]
     public void No_file_is_created_in_a_folder_that_has_taken_the_place_of_the_locked_one()
     {

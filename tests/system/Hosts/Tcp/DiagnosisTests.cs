@@ -79,7 +79,7 @@ public sealed class DiagnosisTests : IDisposable
     [Fact]
     public void A_name_that_does_not_resolve_is_not_blamed_on_the_server_line_alone()
     {
-        // A label of 64 letters fails without a question to a name server.
+        // A 64-character DNS label is invalid, so the lookup fails without querying a name server.
         var address = new ListenAddress($"{new string('a', 64)}.invalid", 0, "peer port") { Line = "server.3" };
         var message = Assert.Throws<StartRefusedException>(() => address.Bind(backlog: 1)).Message;
         Assert.Contains("/etc/hosts", message, StringComparison.Ordinal);

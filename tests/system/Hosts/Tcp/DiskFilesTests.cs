@@ -189,7 +189,7 @@ public sealed class DiskFilesTests : IDisposable
         {
             using var files = new DiskFiles(_folder.Path, logFolder.FullName, 1 << 20, TimeSpan.MaxValue, NullLogger.Instance);
             var snapshot = new DiskFile(DiskFileKind.Snapshot, 1);
-            Assert.Equal(DiskOutcome.Done, files.Write(snapshot, 1L << 40, ["x"u8.ToArray()]));   // sparse; its steps would take an hour
+            Assert.Equal(DiskOutcome.Done, files.Write(snapshot, 1L << 40, ["x"u8.ToArray()]));   // sparse; takes an hour to truncate
             files.Drop(snapshot);
 
             files.Write(Journal, 0, ["x"u8.ToArray()]);
@@ -266,7 +266,7 @@ public sealed class DiskFilesTests : IDisposable
             thread.Begin(effects[i], effects.Bytes(effects[i]));
         thread.Submit();
         effects.Clear();
-        thread.Start();   // only now, so that it joins the writes: zeros would follow a series of small ones
+        thread.Start();   // started late so that it coalesces the writes; separate small writes would be padded with zeros
         thread.Stop();
 
         var completions = new QueuedInput[64];

@@ -7,7 +7,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A server inside an application leaves alone what belongs to the whole process.</summary>
+/// <summary>An embedded server does not touch the application's process-wide state.</summary>
 public sealed class EmbeddedServerTests
 {
     [Fact]
@@ -45,7 +45,7 @@ public sealed class EmbeddedServerTests
         });
     }
 
-    /// <summary>Makes its own certificate, because <see cref="Certificates"/> installs the screen.</summary>
+    /// <summary>Creates its own certificate, because using <see cref="Certificates"/> would install <c>ChainScreen</c>.</summary>
     private static async Task StartWithTls(bool screens)
     {
         using var folder = new TempFolder();

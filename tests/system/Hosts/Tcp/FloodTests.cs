@@ -67,7 +67,7 @@ public sealed class FloodTests : IDisposable
             stalled.Dispose();
             Assert.Equal(0, (await good.Exists("/", Cancel)).Error);
         }
-        // The good client, and this connection.
+        // Wait until cons lists only two connections: the good client's and its own.
         for (var begun = Environment.TickCount64;
             await Word(server.Port, "cons") is var listed && listed.TrimEnd().Count(c => c == '\n') > 1;)
         {

@@ -29,7 +29,9 @@ public sealed class KernelMetersTests : IDisposable
         }
     }
 
-    /// <summary>The kernel thread would not sleep. The simulator has no meters, so its check for spinning cannot see this.</summary>
+    /// <summary>
+    /// A past deadline would make the kernel thread spin. The simulator has no meters, so its spin check cannot catch this.
+    /// </summary>
     [Fact]
     public void A_server_that_waits_for_its_disk_leaves_no_deadline_in_the_past()
     {
@@ -40,12 +42,14 @@ public sealed class KernelMetersTests : IDisposable
         Assert.Equal(Instant.Never, meters.NextPublish);
     }
 
-    /// <summary>Without an instrument are zeros that ZooKeeper's tools ask for, and what another instrument has.</summary>
+    /// <summary>
+    /// The exceptions are constant zeros that ZooKeeper's tools expect, and metrics that another instrument already covers.
+    /// </summary>
     [Fact]
     public void Each_metric_has_its_own_instrument()
     {
         using var meters = new KernelMeters();
-        var hostMeter = HostMeters.Connections.Meter;   // its first use creates instruments, which must not happen while they are listed
+        var hostMeter = HostMeters.Connections.Meter;   // first use creates instruments, which must not happen during enumeration
         var instruments = new List<Instrument>();
         using var listener = new MeterListener
         {

@@ -9,7 +9,9 @@ public sealed class LinkKeepAliveTests
     private const int ChecksToPing = 10 / PeerOptions.KeepAliveCheckSeconds;
     private const int ChecksToClose = 30 / PeerOptions.KeepAliveCheckSeconds;
 
-    /// <summary>Equal intervals come in runs, because independent ones would hardly ever add up to a long silence.</summary>
+    /// <summary>
+    /// Generates runs of identical intervals, because independently drawn intervals would rarely add up to a long silence.
+    /// </summary>
     private static readonly Gen<Interval[]> Histories = Gen.Select(
             Gen.Bool, Gen.Bool, Gen.Bool, Gen.Int[1, 20],
             static (sends, receives, reads, count) => Enumerable.Repeat(new Interval(sends, receives, reads), count))

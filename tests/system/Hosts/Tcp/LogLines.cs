@@ -10,7 +10,7 @@ internal sealed class LogLines : ILogger
 
     public string[] All => [.. _lines];
 
-    /// <summary>Gets each line on the thread that writes it, before the line can be found.</summary>
+    /// <summary>Called for each line on the logging thread, before the line is stored.</summary>
     public Action<string>? Written { get; set; }
 
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
@@ -29,8 +29,8 @@ internal sealed class LogLines : ILogger
     public Task<string> Has(string words, CancellationToken cancel) => OneHas([this], words, cancel);
 
     /// <summary>
-    /// Waits for such a line in one of several logs. With a task for each log, the others would go on polling after the test, and later
-    /// tests would count their allocations.
+    /// Waits until any of the logs has a line with the text. It uses a single loop, because per-log tasks would keep polling after the test
+    /// and disturb the allocation counts of later tests.
     /// </summary>
     public static async Task<string> OneHas(LogLines[] logs, string words, CancellationToken cancel)
     {

@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The room that a connection of a closed ensemble gets before its login, and right after it.</summary>
+/// <summary>How much memory a connection to a closed cluster may use before and just after it authenticates.</summary>
 public sealed class LoginMemoryTests : IDisposable
 {
     private const int Create = 1, Auth = 100, Sasl = 102;
@@ -47,7 +47,10 @@ public sealed class LoginMemoryTests : IDisposable
         await AssertLoginAndWriteSucceed(client);
     }
 
-    /// <summary>The strangers' frames would fit into the budget beside the write, which is the oldest of all.</summary>
+    /// <summary>
+    /// The unauthenticated frames and the write would all fit into the overall budget. The write is the oldest incomplete request, but must
+    /// not be evicted.
+    /// </summary>
     [Fact]
     public async Task Incomplete_logins_have_little_room_and_displace_only_each_other()
     {
@@ -92,7 +95,7 @@ public sealed class LoginMemoryTests : IDisposable
         }
         catch (IOException)
         {
-            // The log says why.
+            // The server has closed the connection and logged the reason.
         }
         return socket;
     }

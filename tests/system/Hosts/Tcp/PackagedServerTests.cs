@@ -9,7 +9,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A server in the environment of the image, the unit or a pod. hosts/deploy/check runs the real image and unit.</summary>
+/// <summary>A server as run by the container image, the systemd unit or a pod. hosts/deploy/check runs the real image and unit.</summary>
 public sealed class PackagedServerTests : IDisposable
 {
     private const string Refused = "is not allowed", Warned = "not on a volume";

@@ -87,7 +87,7 @@ public sealed class PeerLinksTests : IDisposable
     [InlineData(2)]
     public async Task A_member_that_returns_is_linked_again_within_a_second(byte victim)
     {
-        // The system must not assign these ports to others before the lost link uses its port again.
+        // Reserve the ports, so that the operating system cannot reassign one before the restarted member binds it again.
         var (one, two) = (End(1, port: ServerProcess.FreePort()), End(2, port: ServerProcess.FreePort()));
         Start(one, two);
         await one.Until(InputKind.PeerConnected, two, 1, Cancel);

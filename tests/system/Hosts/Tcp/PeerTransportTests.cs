@@ -5,7 +5,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Real sockets. The test is the kernel thread, which polls.</summary>
+/// <summary>Peer transports over real sockets. The test plays the kernel thread and runs the poll rounds itself.</summary>
 public sealed class PeerTransportTests : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -93,7 +93,7 @@ public sealed class PeerTransportTests : IDisposable
         Assert.True(Transport.IsEnd((await Record.ExceptionAsync(() => sending.WaitAsync(Cancel)))!));
     }
 
-    /// <summary>Linux gives the next socket the lowest free descriptor. Other tests may take it first, so this one repeats.</summary>
+    /// <summary>Relies on Linux reusing the lowest free descriptor. A concurrent test may get it first, hence the repetitions.</summary>
     [Fact]
     public async Task A_close_during_a_receive_does_not_disturb_the_next_owner_of_the_descriptor()
     {

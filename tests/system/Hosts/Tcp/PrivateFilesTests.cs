@@ -15,7 +15,7 @@ public sealed class PrivateFilesTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>Returns the paths in a folder, itself included, on which other users have any permission.</summary>
+    /// <summary>Returns the paths under a directory, including the directory itself, that have any group or other permission bit.</summary>
     internal static string[] OpenToOthers(string folder) =>
         [.. Directory.EnumerateFileSystemEntries(folder, "*", SearchOption.AllDirectories).Append(folder)
             .Where(static path => !OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & Others) != 0)];

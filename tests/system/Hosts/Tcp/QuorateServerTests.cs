@@ -103,7 +103,7 @@ public sealed class QuorateServerTests : IDisposable
         using var client = await RawClient.Connect(server.Port, 30_000, Cancel);
         for (var i = 0; i < 3; i++)
         {
-            await Task.Delay(200, Cancel);   // the server sleeps, and a clock that was read before would be late by this much
+            await Task.Delay(200, Cancel);   // let the server idle, so that a stale clock reading would be 200 ms old
             var sent = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             await client.Create($"/at-{i}", [], 0, Cancel);
             Assert.True((await client.Get($"/at-{i}", Cancel)).CreatedAt >= sent);
@@ -139,7 +139,7 @@ public sealed class QuorateServerTests : IDisposable
         Assert.StartsWith("Port 2182 is set twice: for the peer port of server.2 and for ", refusal.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>The check looks up new names, and each dead name server takes 10 s.</summary>
+    /// <summary>The configuration check can hang in practice: it resolves new host names, and each dead name server costs 10 s.</summary>
     [Slow]
     [Fact(Timeout = 120_000)]
     public async Task The_status_does_not_wait_for_a_check_of_the_configuration_that_hangs()
@@ -153,7 +153,7 @@ public sealed class QuorateServerTests : IDisposable
         await server.Server.Operators!.Status().WaitAsync(cancel);
         var status = await server.Server.Operators!.Status().WaitAsync(cancel);
         answer.SetException(new IOException());
-        Assert.Equal(1, checks);   // each would hold a thread
+        Assert.Equal(1, checks);   // each additional check would block another thread
         Assert.Contains(status.Problems, static it => it.Is(ProblemKinds.RestartUnchecked));
     }
 

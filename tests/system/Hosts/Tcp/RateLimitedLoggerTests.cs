@@ -30,7 +30,7 @@ public sealed class RateLimitedLoggerTests
     public async Task A_few_lines_are_logged_and_the_rest_is_counted()
     {
         var lines = new LogLines();
-        var interval = TimeSpan.FromSeconds(2);   // each burst must fit into it, also on a busy machine
+        var interval = TimeSpan.FromSeconds(2);   // each burst must fit into one interval, even on a busy machine
         var limited = new RateLimitedLogger(lines, linesMax: 2, interval);
         foreach (var line in Enumerable.Range(0, 10).Select(static i => $"line {i}"))
             HostLog.Message(limited, LogLevel.Information, line);

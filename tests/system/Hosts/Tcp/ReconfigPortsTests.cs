@@ -8,7 +8,7 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// A reconfig changes the ports of a running server. After a restart, the server uses them again, even if its own line has others.
+/// A reconfig changes the ports of a running server. The new ports survive a restart, even if zoo.cfg still lists the old ones.
 /// </summary>
 [Slow]
 public sealed class ReconfigPortsTests : IAsyncDisposable
@@ -192,7 +192,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Stop(3);
         using (var taken = new TcpListener(IPAddress.Loopback, port))
         {
-            // A child process of another test has a copy of the closed socket until it has executed its program.
+            // A child process forked by another test holds a copy of the closed socket until it calls exec.
             while (Record.Exception(taken.Start) is SocketException)
                 await Task.Delay(20, TestContext.Current.CancellationToken);
             await _members.Start(3);

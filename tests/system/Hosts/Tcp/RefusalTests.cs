@@ -98,7 +98,7 @@ public sealed class RefusalTests : IDisposable
             Settings = options.Settings with
             {
                 MinSessionTimeout = TimeSpan.FromSeconds(2),
-                MaxSessionTimeout = TimeSpan.FromSeconds(4),   // the server holds the connection, and keeps its session for so long
+                MaxSessionTimeout = TimeSpan.FromSeconds(4),   // the session of a paused connection is kept alive this long
                 HeartbeatInterval = TimeSpan.FromMilliseconds(50),
             },
         }, _log);
@@ -126,7 +126,7 @@ public sealed class RefusalTests : IDisposable
         AssertOneLine(client);
     }
 
-    /// <summary>Asserts that a refusal has one line, besides those with the address that every session gets.</summary>
+    /// <summary>Asserts that exactly one log line mentions the client, not counting the routine session lines.</summary>
     private void AssertOneLine(EndPoint client) => Assert.Single(
         _log.All.Where(static line => !line.StartsWith("Information: Session 0x", StringComparison.Ordinal)).ToList(),
         line => line.Contains(client.ToString()!, StringComparison.Ordinal));

@@ -9,7 +9,7 @@ internal static class RejectedConnections
 {
     private const string Key = "zk_connection_rejected\t";
 
-    /// <summary>Reads it with mntr. Returns null if the server refuses this connection.</summary>
+    /// <summary>Reads the metric with mntr. Returns null if the server rejects the mntr connection itself.</summary>
     public static async Task<int?> Ask(int port, CancellationToken cancel)
     {
         using var client = new TcpClient();

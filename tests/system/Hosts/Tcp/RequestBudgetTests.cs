@@ -18,7 +18,7 @@ public sealed class RequestBudgetTests
         Waiting("newest", 50);
         Assert.Equal(["stopped"], _evicted);
 
-        // Its memory was given back by the eviction, and not a second time by its end.
+        // The eviction already freed this connection's memory, so closing it must not free it again.
         _budget.Set(stopped, 0);
         Waiting("small", 1);
         Assert.Equal(["stopped", "sending"], _evicted);

@@ -31,7 +31,7 @@ internal sealed class RunningServer : IAsyncDisposable
         {
             DataDir = folder,
             Clients = new("127.0.0.1", 0, "clientPort"),
-            // A member without a leader soon closes its connections. Here it lets clients wait, however long an election takes.
+            // By default, a leaderless member soon closes its connections. The long timeout lets clients wait out a slow election.
             Settings = new Settings { FourLetterWordsAllowed = ["*"], LeaderlessTimeout = TimeSpan.FromMinutes(2) },
         };
         var builder = Host.CreateEmptyApplicationBuilder(new());

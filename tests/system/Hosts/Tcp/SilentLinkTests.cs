@@ -5,7 +5,9 @@ using Quorate.Tests.Hosts.Clients;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Idle, narrow and silent links over real sockets. Most tests run the keepalive checks themselves, instead of a timer.</summary>
+/// <summary>
+/// Idle, slow and silent peer links over real sockets. Most tests trigger the keepalive checks directly, without the timer.
+/// </summary>
 public sealed class SilentLinkTests : IDisposable
 {
     private const string Secret = "a-secret-of-some-length";

@@ -5,7 +5,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The admission gate with real sockets, whose bytes and end have arrived before the server accepts them.</summary>
+/// <summary>The admission gate with real sockets whose data and FIN arrive before the server accepts them.</summary>
 public sealed class SocketGateTests
 {
     private static readonly Dictionary<string, byte[]> Messages = new()

@@ -104,7 +104,7 @@ public sealed class SocketOutputTests : IDisposable
         _transport.Room = room;
         var large = Bytes(10, 100_000);
         Assert.True(output.Append(Bytes(0, 10)) && output.Append(large));
-        Array.Clear(large);   // the kernel uses its memory again
+        Array.Clear(large);   // as when the kernel reuses the buffer
         Assert.Equal(Math.Min(room, 100_010), _transport.Sent.Length);
         Assert.InRange(budget.UnsentBytes, Math.Max(0, 100_010 - room), Math.Max(0, 100_020 - room));
         Assert.True(output.Append(Bytes(100_010, 50_000)));
@@ -156,7 +156,7 @@ public sealed class SocketOutputTests : IDisposable
         using var newest = Waiting("newest", 160_000);
         reading.MakeRoom(1 << 16);
 
-        // The send of the evicted output is still pending at the second call.
+        // The evicted output's send is still pending at the second call, which must not evict another client.
         budget.MakeRoom();
         budget.MakeRoom();
         Assert.Equal([("stopped", 10_000)], evicted);
@@ -186,7 +186,7 @@ public sealed class SocketOutputTests : IDisposable
         }
     }
 
-    /// <summary>In a step, a client gets a reply of some size, or reads what waits in its socket.</summary>
+    /// <summary>In each step, a client either gets a reply of a random size or reads its pending send.</summary>
     [Fact]
     public void Any_sequence_evicts_the_same_clients_as_a_list_in_the_order_of_progress() =>
         Gen.Select(Gen.Int[0, 4], Gen.Int[-40, 80]).Array[0, 60].Sample(static steps =>

@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Real sockets. The test is the thread that polls.</summary>
+/// <summary>The poller with real sockets. The test plays the polling thread.</summary>
 public sealed class SocketPollerTests : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

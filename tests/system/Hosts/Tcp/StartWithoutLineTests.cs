@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The configuration of member 3 on its real folder, when the file has only the lines of members 1 and 2.</summary>
+/// <summary>How member 3 is configured from its data directory when the members file lists only members 1 and 2.</summary>
 public sealed class StartWithoutLineTests : IDisposable
 {
     private const string Others = "server.1=host1:2888:3888\nserver.2=host2:2888:3888\n";

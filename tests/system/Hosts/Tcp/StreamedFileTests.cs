@@ -6,7 +6,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>ZooKeeper's files are read in parts.</summary>
+/// <summary>ZooKeeper's logs and snapshots are streamed instead of being loaded into memory whole.</summary>
 public sealed class StreamedFileTests : IDisposable
 {
     private const int Records = 160, RecordBytes = 100_000, Allowed = Records * RecordBytes / 4;
@@ -35,7 +35,7 @@ public sealed class StreamedFileTests : IDisposable
     {
         var log = new LogFile();
         for (var zxid = 1; zxid <= Records; zxid++)
-            log.SetData(zxid, "/missing", new('B', RecordBytes), zxid);   // the data consists of end marks
+            log.SetData(zxid, "/missing", new('B', RecordBytes), zxid);   // 'B' is ZooKeeper's end-of-record marker
         var bytes = log.Bytes();
         if (isCorrupt)
             bytes[25] ^= 0x80;   // adds 8 MiB to the first length

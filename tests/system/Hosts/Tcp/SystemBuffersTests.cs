@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>What Linux holds for a socket whose peer does not read.</summary>
+/// <summary>How much Linux buffers for a socket whose peer does not read.</summary>
 public sealed class SystemBuffersTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The links of a member. The test replaces the kernel thread.</summary>
+/// <summary>One member's peer links, without a kernel. A test thread records the inputs in place of the kernel thread.</summary>
 internal sealed class TestPeer : IDisposable
 {
     private readonly object _gate = new();
@@ -50,7 +50,7 @@ internal sealed class TestPeer : IDisposable
         set => _isPaused = value;
     }
 
-    /// <summary>Sets <see cref="IsPaused"/>, and waits until the member has ended its last round.</summary>
+    /// <summary>Sets <see cref="IsPaused"/>, and waits until the member's thread has finished its current batch.</summary>
     public void Pause()
     {
         _isPaused = true;
@@ -73,7 +73,7 @@ internal sealed class TestPeer : IDisposable
 
     public static ListenAddress Loopback(int port) => new("127.0.0.1", port, "server.1");
 
-    /// <summary>Starts to listen, and to connect to those members for which this one is responsible.</summary>
+    /// <summary>Starts listening, and dials those of the given members that this member is responsible for dialing.</summary>
     public void Start(params TestPeer[] others) => StartAt([.. others.Select(other => (other.Id.Value, other.Port))]);
 
     public void StartAt(params (byte Id, int Port)[] others)
@@ -83,7 +83,7 @@ internal sealed class TestPeer : IDisposable
         _links.Start();
     }
 
-    /// <summary>Sends frames. The other end can learn of a link first, so this end first waits until it has had a link, too.</summary>
+    /// <summary>Sends frames. First waits until this side has seen the link come up, because the other side may see it earlier.</summary>
     public void Send(TestPeer to, params byte[][] frames)
     {
         Assert.True(SpinWait.SpinUntil(() => Of(to).Length > 0, TimeSpan.FromMinutes(1)), $"{Id} has no link with {to.Id}.");

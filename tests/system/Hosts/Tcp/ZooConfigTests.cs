@@ -241,7 +241,7 @@ public class ZooConfigTests
         Assert.Empty(ConfigKeys.Honoured.Select(key => key.Name).Except(tested));
     }
 
-    /// <summary>The remaining limits are about the log, the disk and other members, or tune the scheduler.</summary>
+    /// <summary>The limits without a key concern the log, the disk or other members, or tune the scheduler.</summary>
     [Fact]
     public void Every_limit_that_protects_a_server_from_its_clients_has_a_key()
     {
@@ -515,7 +515,7 @@ public class ZooConfigTests
             TimeSpan.FromSeconds(2), new ZooConfig().AddFile(file).AddOption("tickTime", "1000").Build().Settings.MinSessionTimeout);
     }
 
-    /// <summary>QUORATE_SERVER names the servers for the client commands, and once ended the server as a faulty server line.</summary>
+    /// <summary>QUORATE_SERVER tells client commands where to connect. A server must not reject it as a malformed server line.</summary>
     [Fact]
     public void Variables_of_the_command_are_not_keys()
     {
@@ -579,7 +579,7 @@ public class ZooConfigTests
         Assert.Contains($"dataLogSize={logBytes}", lines);
     }
 
-    /// <summary>Reads a key together with those that it needs.</summary>
+    /// <summary>Parses a zoo.cfg with the given key and any other keys that it requires.</summary>
     private static ServerOptions Read(string key, string value)
     {
         var needs = key.StartsWith("ssl.", StringComparison.Ordinal) || key.StartsWith("secure", StringComparison.Ordinal)

@@ -2,7 +2,7 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>What quorate chaos learns from its clean runs: the plans, and what must come back.</summary>
+/// <summary>What quorate chaos derives from fault-free runs: the fault plans, and the state that must be restored after a fault.</summary>
 public sealed class BaselineTests
 {
     private static readonly Ephemeral OfFirst = new("/members/a", 1, Instance: 1), OfSecond = new("/members/b", 2, Instance: 2);

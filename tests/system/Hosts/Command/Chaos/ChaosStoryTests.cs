@@ -2,7 +2,7 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>The story of a finding of quorate chaos.</summary>
+/// <summary>The event timeline (story) that quorate chaos prints for a finding.</summary>
 public sealed class ChaosStoryTests
 {
     [Fact]

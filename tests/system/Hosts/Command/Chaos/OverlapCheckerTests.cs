@@ -3,7 +3,7 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>When quorate chaos says that two instances acted at once, and when it does not.</summary>
+/// <summary>When quorate chaos reports that two instances acted concurrently, and when it does not.</summary>
 public sealed class OverlapCheckerTests
 {
     private readonly Timeline _run = new Timeline().Start(1).Create(1, "/q/a").Start(2).Create(2, "/q/b");

@@ -2,7 +2,7 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>Which states after a fault are findings of quorate chaos.</summary>
+/// <summary>Which states after a fault quorate chaos reports as findings.</summary>
 public sealed class RecoveryTests
 {
     private static readonly Ephemeral First = new("/q/n-0000000001", 1, Instance: 1), Second = new("/q/n-0000000002", 2, Instance: 2);

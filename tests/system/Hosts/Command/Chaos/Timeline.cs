@@ -2,7 +2,7 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>Writes the events of a run of quorate chaos, 100 ms apart. The session of an instance has its number.</summary>
+/// <summary>Builds the events of a quorate chaos run, 100 ms apart. Each instance's session id equals its instance number.</summary>
 internal sealed class Timeline
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);

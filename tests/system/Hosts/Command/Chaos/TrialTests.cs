@@ -3,8 +3,10 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>How runs add up to the outcome of a plan, and to the exit code of quorate chaos.</summary>
-/// <remarks>A run is a letter: passed, found, missed its fault, disturbed, or disturbed with a finding (x).</remarks>
+/// <summary>How the results of runs determine a plan's outcome and the exit code of quorate chaos.</summary>
+/// <remarks>
+/// Each letter is one run: p passed, f had a finding, m missed its fault, d was disturbed, x was disturbed and had a finding.
+/// </remarks>
 public sealed class TrialTests
 {
     [Theory]

@@ -5,7 +5,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The audit log of a server, and what clients may not write into it.</summary>
+/// <summary>A server's audit log, and its protection against forged or oversized lines.</summary>
 public sealed class AuditLogTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -143,7 +143,9 @@ public sealed class AuditLogTests : IDisposable
             Audited);
     }
 
-    /// <summary>A store into a mapped file waits while the disk stalls, as during fsfreeze, and with it the whole process.</summary>
+    /// <summary>
+    /// Writing to a memory-mapped file blocks while the disk stalls, as during fsfreeze, and can freeze the whole process.
+    /// </summary>
     [Fact]
     public async Task The_position_of_the_log_is_in_no_mapped_file()
     {
@@ -310,7 +312,7 @@ public sealed class AuditLogTests : IDisposable
     public async Task A_member_that_is_restarted_under_writes_repeats_no_line()
     {
         int[] ids = [1, 2, 3];
-        // Small batches, so that the stop finds writes that are not applied.
+        // Use small batches, so that some writes are still unapplied when the member stops.
         await using var members = new ConfiguredMembers
         {
             Adjust = static options => options with { Limits = options.Limits with { EntriesPerBatch = 16 } },

@@ -14,10 +14,10 @@ internal sealed class Certificates : IDisposable
 
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-    /// <summary>Lets all tests of TLS run as in the command. The screen affects the whole process, so no test can do without it.</summary>
+    /// <summary>Installs <c>ChainScreen</c> as the quorate command does. It is process-wide, so all TLS tests must run with it.</summary>
     static Certificates() => ChainScreen.Install();
 
-    /// <summary>Creates a root, or an authority below another one. A root expires in 30 days, and the extra ones.</summary>
+    /// <summary>Creates a root CA, or an intermediate CA if a parent is given. A root expires in 30 + <c>extraDays</c> days.</summary>
     public Certificates(string name = "CN=Test Authority", Certificates? parent = null, int extraDays = 0)
     {
         var request = new CertificateRequest(name, _key, HashAlgorithmName.SHA256);
@@ -32,7 +32,7 @@ internal sealed class Certificates : IDisposable
     /// <summary>Further extensions of the certificates that are issued from now on.</summary>
     public List<X509Extension> Extensions { get; } = [];
 
-    /// <summary>When the certificates expire that are issued from now on. As with openssl, that can be after the authority.</summary>
+    /// <summary>The expiry date of certificates issued from now on. As with openssl, it may be later than the CA's own.</summary>
     public DateTimeOffset IssuesUntil { get; set; } = To.AddDays(-1);
 
     public X509Certificate2 Issue(string name, string host = "localhost", params string[] otherHosts)
@@ -53,7 +53,7 @@ internal sealed class Certificates : IDisposable
         return issued.CopyWithPrivateKey(key);
     }
 
-    /// <summary>Returns a root with the name and the key of this one, which is valid for a year from some days after today.</summary>
+    /// <summary>Returns a root certificate with this CA's name and key, valid for a year starting <c>fromDay</c> days from now.</summary>
     public X509Certificate2 Renew(int fromDay)
     {
         var request = new CertificateRequest(Authority.SubjectName, _key, HashAlgorithmName.SHA256);
@@ -61,7 +61,7 @@ internal sealed class Certificates : IDisposable
         return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(fromDay), DateTimeOffset.UtcNow.AddDays(fromDay + 365));
     }
 
-    /// <summary>Returns a certificate without an authority that expires after some days, with its key.</summary>
+    /// <summary>Returns the PEM of a self-signed certificate and its key. It expires in the given number of days.</summary>
     public static string SelfSignedPem(int days, string name = "CN=localhost")
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

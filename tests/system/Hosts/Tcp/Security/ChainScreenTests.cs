@@ -6,7 +6,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>What reaches the chain building of .NET, whose cost the author of a certificate chooses.</summary>
+/// <summary>
+/// Which certificates <c>ChainScreen</c> lets through to .NET's chain building, which a crafted chain can make expensive.
+/// </summary>
 public sealed class ChainScreenTests : IDisposable
 {
     private readonly TempFolder _folder;
@@ -71,7 +73,7 @@ public sealed class ChainScreenTests : IDisposable
         Assert.Equal((null, 1), await Meet(pinned, pinned, []));
     }
 
-    /// <summary>First a client has such a key store, and then a server.</summary>
+    /// <summary>Tests the chain first as a client's certificate chain, then as a server's key store.</summary>
     [Fact]
     public async Task A_cross_signed_root_counts_behind_its_self_signed_twin()
     {
@@ -110,7 +112,7 @@ public sealed class ChainScreenTests : IDisposable
         return chain;
     }
 
-    /// <summary>Returns the refusal of the screened side, and the length of the chain that .NET has built there.</summary>
+    /// <summary>Runs a TLS handshake. Returns the screening side's rejection reason, and the length of the chain that .NET built.</summary>
     private async Task<(string?, int)> Meet(X509Certificate2 trusted, X509Certificate2 other, List<Certificates> chain, bool accepts = true)
     {
         TlsOptions options = new()

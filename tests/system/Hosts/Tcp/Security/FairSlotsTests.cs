@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The choice of the connection that gives way on a port that is full.</summary>
+/// <summary>Which connection is evicted when a port is at its connection limit.</summary>
 public sealed class FairSlotsTests
 {
     private sealed record Holder(int Number, IPAddress Address);

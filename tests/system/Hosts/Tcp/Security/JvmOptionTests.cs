@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Settings that ZooKeeper got as options of its JVM are never ignored in silence.</summary>
+/// <summary>ZooKeeper settings that are passed as JVM options are never silently ignored.</summary>
 public sealed class JvmOptionTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -90,7 +90,7 @@ public sealed class JvmOptionTests : IDisposable
     public void An_unreadable_file_stops_the_start_only_if_a_source_of_ZooKeeper_includes_it()
     {
         using (var file = File.Create(_folder["more"]))
-            file.SetLength(65 << 20);   // permissions would not stop root
+            file.SetLength(65 << 20);   // too large to read; file permissions would not stop root
         Assert.NotNull(Read("", new() { ["JDK_JAVA_OPTIONS"] = "@more" }));
         Assert.Throws<StartRefusedException>(() => Read("", new() { ["JVMFLAGS"] = "@more" }));
     }

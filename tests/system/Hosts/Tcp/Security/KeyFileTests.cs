@@ -5,7 +5,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Files with keys and certificates in the forms that ZooKeeper's users have.</summary>
+/// <summary>Key stores and trust stores in the formats that ZooKeeper deployments use.</summary>
 public sealed class KeyFileTests : IDisposable
 {
     private const string Key = "ssl.keyStore", Password = "open sesame";
@@ -61,7 +61,7 @@ public sealed class KeyFileTests : IDisposable
             [_authority.Issue("CN=server"), X509CertificateLoader.LoadCertificate(_authority.Authority.RawData)];
         await File.WriteAllBytesAsync(store, chain.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), cancel);
         Assert.Equal(["CN=server"], Trusted());
-        // The advice for a file that .NET cannot read must not add to what it trusts.
+        // The conversion that is advised for a file that .NET cannot read must not make more certificates trusted.
         await Import("clients", clients);
         await Convert("-J-Dkeystore.pkcs12.macAlgorithm=HmacPBESHA512/256");
         Assert.Contains("Convert the file: keytool -importkeystore", Assert.Throws<StartRefusedException>(Trusted).Message);

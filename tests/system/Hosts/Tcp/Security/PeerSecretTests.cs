@@ -330,7 +330,10 @@ public sealed class PeerSecretTests : IDisposable
         await two.Log.Has(Refusal, Cancel);
     }
 
-    /// <summary>A relay can complete the TLS handshake. The client hello has 25 KiB, and the TLS record with the proof 16 KiB.</summary>
+    /// <summary>
+    /// A relay without the secret can complete the TLS handshake, so the size limit must apply until the proof. The 25 KiB ClientHello and
+    /// a 16 KiB TLS record with the proof together exceed it.
+    /// </summary>
     [Theory]
     [InlineData(0, "Connected to member 2"), InlineData(16_000, "the connection was closed during the handshake")]
     public async Task The_size_limit_of_a_handshake_lasts_until_the_proof(int bytesAfterProof, string outcome)

@@ -285,7 +285,10 @@ public sealed class PeerTlsTests : IDisposable
         two.Start(one);
     }
 
-    /// <summary>The steps are: the secret alone, portUnification, sslQuorum as well, and sslQuorum alone.</summary>
+    /// <summary>
+    /// Returns the options for a migration step: 0 has only the secret, 1 adds portUnification, 2 adds sslQuorum, and 3 removes
+    /// portUnification.
+    /// </summary>
     private PeerOptions At(int step)
     {
         var files = Options(_authority).Tls!;

@@ -125,7 +125,7 @@ public sealed class ReloadTests : IDisposable
     public void A_single_server_refuses_a_secret_that_it_could_not_use() =>
         Assert.Throws<StartRefusedException>(new ZooConfig().AddOption("quorate.peerSecretFile", _folder.Write("secret", "short")).Build);
 
-    /// <summary>The member with the higher id connects, so each member has both roles.</summary>
+    /// <summary>The member with the higher id dials, so the cases swap the secrets to cover both handshake roles.</summary>
     [Theory]
     [InlineData(Old, Old + "\n" + New, true)]
     [InlineData(Old + "\n" + New, Old, true)]
@@ -154,7 +154,7 @@ public sealed class ReloadTests : IDisposable
         using var one = new TestPeer(1, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("1", Old) });
         using var two = new TestPeer(2, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("2", Old) });
         var (member, other) = changed == 1 ? (one, two) : (two, one);
-        one.Start();   // on a slow machine it would connect too, and the two links would replace each other
+        one.Start();   // gets no peers, or on a slow machine it would dial too and the two links would replace each other
         two.Start(one);
         await member.Until(Kernel.InputKind.PeerConnected, other, 1, Cancel);
         await other.Until(Kernel.InputKind.PeerConnected, member, 1, Cancel);
@@ -250,7 +250,9 @@ public sealed class ReloadTests : IDisposable
         Assert.Equal(isUsed, certificates.Refusal is null);
     }
 
-    /// <summary>Each text has the hosts of a certificate, or the subject of one that lists none.</summary>
+    /// <summary>
+    /// Each string lists a certificate's subject alternative names, or gives the subject (CN=) of a certificate without any.
+    /// </summary>
     [Theory]
     [InlineData("*.zk.example.com", "one.example.org", false), InlineData("*.zk.example.com", "*.example.org", false)]
     [InlineData("*.zk.example.com", "one.zk.example.com", true), InlineData("one.zk.example.com", "*.zk.example.com", true)]
@@ -292,7 +294,9 @@ public sealed class ReloadTests : IDisposable
         bool IsReported() => files.Warnings().Any(static it => it.What.Contains("matches only other members", StringComparison.Ordinal));
     }
 
-    /// <summary>The trust store has the authority of the clients. The server's certificate is from another one, below a root.</summary>
+    /// <summary>
+    /// The trust store holds the clients' CA. The server's certificate comes from an intermediate CA under a different root.
+    /// </summary>
     [Theory]
     [InlineData("same", null), InlineData("sibling", null), InlineData("both trusted", null)]
     [InlineData("other", "has a different CA"), InlineData("clients", "has a different CA")]
@@ -366,7 +370,7 @@ public sealed class ReloadTests : IDisposable
         Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
     }
 
-    /// <summary>The system refuses the short key, and the cipher suite needs ECDSA.</summary>
+    /// <summary>First case: the system's TLS library rejects 1024-bit RSA. Second case: the cipher suite requires an ECDSA key.</summary>
     [Theory]
     [InlineData(1024, "", "ECDSA with P-256")]
     [InlineData(2048, "ssl.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "add the suite TLS_ECDHE_RSA_WITH")]
@@ -388,7 +392,9 @@ public sealed class ReloadTests : IDisposable
         Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
     }
 
-    /// <summary>.NET has no TLS with the first key, and cannot read the names of the second certificate.</summary>
+    /// <summary>
+    /// First case: .NET does not support TLS with DSA keys. Second case: .NET cannot parse the subject alternative names.
+    /// </summary>
     [Theory]
     [InlineData("dsa:parameters", "Use RSA or ECDSA")]
     [InlineData("ec -pkeyopt ec_paramgen_curve:P-256 -addext 2.5.29.17=DER:3003870101", "the contents cannot be used")]

@@ -12,7 +12,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Certificates that their authority revokes, by a list or by OCSP.</summary>
+/// <summary>Certificate revocation by CRL and by OCSP.</summary>
 [Slow]
 public sealed class RevocationTests : IAsyncDisposable
 {
@@ -71,7 +71,7 @@ public sealed class RevocationTests : IAsyncDisposable
         Assert.False(await _port.Serves(TlsPort.As(revoked)));
     }
 
-    /// <summary>The authority sends a list without the revocation, then one with it, then the first again.</summary>
+    /// <summary>The CA serves a CRL without the revocation, then a CRL with it, then the first CRL again.</summary>
     [Theory]
     [InlineData(4, 1, 2), InlineData(0, 1, 2), InlineData(0, 1, 1), InlineData(-4, 9, 1), InlineData(10, 1, 1)]
     public async Task A_revocation_counts_if_its_list_may_be_newer_by_date_or_by_number(int firstMinutesAhead, int firstNumber, int number)
@@ -158,7 +158,10 @@ public sealed class RevocationTests : IAsyncDisposable
         Assert.Contains(expected, fault, StringComparison.Ordinal);
     }
 
-    /// <summary>OpenSSL makes an authority below a root with another type of key, and its answer that a certificate is revoked.</summary>
+    /// <summary>
+    /// Uses OpenSSL to create a root CA and an intermediate CA with the given key types, and a CRL or OCSP response that revokes the
+    /// client's certificate.
+    /// </summary>
     [Theory]
     [InlineData("has been revoked", Ec, Rsa, "ocsp -rsigner ca.pem"), InlineData("has been revoked", Rsa, Ec, "ocsp -rsigner ca.pem")]
     [InlineData("has been revoked", Rsa, Rsa, "ocsp -rsigner responder.pem", Ec), InlineData("has been revoked", Ec, "ed25519", "list")]
@@ -210,7 +213,7 @@ public sealed class RevocationTests : IAsyncDisposable
         await using var server = Command(secure);
         server.Variables["DOTNET_GCHeapHardLimit"] = "6000000";   // 96 MiB, in hexadecimal
         await server.Start(Cancel);
-        while (!await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))))   // a busy machine may need longer than a handshake
+        while (!await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))))   // on a busy machine, reading the CRL may time out
             Assert.DoesNotContain("did not return a valid response", server.Output, StringComparison.Ordinal);
         _port.Authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
         foreach (var refused in new[] { _port.Authority.Issue("CN=ocsp"), revoked, Listed("CN=a", "nested"), Listed("CN=b", "longer") })
@@ -301,11 +304,11 @@ public sealed class RevocationTests : IAsyncDisposable
             ("ssl.quorum.keyStore.location", _port.Folder.Write("member.pem", Certificates.Pem(Listed("CN=member")))),
             ("ssl.quorum.trustStore.location", _port.Folder["trust.pem"]));
         await trio.Start(cancel);
-        // On a busy machine, the first download can take longer than a handshake may. The status rightly reports that, too.
+        // On a busy machine, the first CRL download can exceed the handshake timeout. Wait until the status stops reporting that.
         while ((await Status()).Contains("revoked", StringComparison.Ordinal))
             await Task.Delay(3000, cancel);
 
-        list = new byte[1];   // the members keep the former list, which is valid for a week
+        list = new byte[1];   // the members keep the previous CRL, which is valid for a week
 
         while (!Regex.IsMatch(await Status(), @"certificate-rejected: \D*3\b.*did not return a valid response"))
             await Task.Delay(3000, cancel);
@@ -375,7 +378,10 @@ public sealed class RevocationTests : IAsyncDisposable
         await _port.Log.Has("CN=revoked has been revoked", Cancel);
     }
 
-    /// <summary>A question that is lost with a connection would refuse a good client, or admit a revoked one by an older list.</summary>
+    /// <summary>
+    /// The CA may close an idle connection just as it is reused. The lost request would get a valid client rejected, or a revoked client
+    /// admitted by an older CRL.
+    /// </summary>
     [Fact]
     public async Task No_question_uses_a_connection_that_the_authority_may_be_closing()
     {
@@ -386,7 +392,7 @@ public sealed class RevocationTests : IAsyncDisposable
             Assert.True(await _port.Serves(TlsPort.As(Listed($"CN={name}", name))), string.Join('\n', _port.Log.All));
     }
 
-    /// <summary>Only the command runs callbacks on the threads that poll the sockets.</summary>
+    /// <summary>Uses a real quorate process, because only the command runs socket callbacks inline on the polling threads.</summary>
     [Fact]
     public async Task The_command_serves_others_while_it_waits_for_a_list_and_downloads_nothing_for_strangers()
     {
@@ -438,7 +444,7 @@ public sealed class RevocationTests : IAsyncDisposable
         return list.Build(authority.Authority, revoked.Length, DateTimeOffset.UtcNow.AddDays(7), HashAlgorithmName.SHA256);
     }
 
-    /// <summary>The builder of .NET always writes that field.</summary>
+    /// <summary>Uses BouncyCastle, because .NET's CRL builder always writes nextUpdate.</summary>
     private byte[] WithoutNextUpdate()
     {
         var list = new Org.BouncyCastle.X509.X509V2CrlGenerator();

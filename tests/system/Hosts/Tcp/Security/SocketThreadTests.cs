@@ -8,11 +8,13 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>As in the command quorate, sockets continue on the thread that polls them. What can block must leave that thread.</summary>
+/// <summary>
+/// The quorate command runs socket continuations inline on the polling thread, so blocking work must move off that thread.
+/// </summary>
 [Slow]
 public sealed class SocketThreadTests
 {
-    /// <summary>An answer of OCSP that has only the status tryLater.</summary>
+    /// <summary>An OCSP response that contains only the status tryLater.</summary>
     private static readonly byte[] TryLater = [0x30, 3, 0x0a, 1, 3];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -38,7 +40,7 @@ public sealed class SocketThreadTests
             using var others = new Certificates("CN=others");
             Assert.False(await port.Serves(TlsPort.As(others.Issue("CN=stranger"))));
             var refusal = await port.Log.Has("CN=stranger was not issued by a trusted CA", Cancel);
-            await control.SendAsync("backup\n"u8.ToArray(), Cancel);   // only now, so that the server has had to wait for it
+            await control.SendAsync("backup\n"u8.ToArray(), Cancel);   // sent late, so that the server's read completes asynchronously
             var backup = await port.Log.Has("Creating a backup at an operator's request", Cancel);
 
             Assert.Empty(elsewhere.Intersect([refusal, backup]));
@@ -60,7 +62,7 @@ public sealed class SocketThreadTests
         Assert.NotSame(receiver, await exchange.Found.Task.WaitAsync(Cancel));
     }
 
-    /// <summary>A name server can be silent for longer than the pool can spare a thread.</summary>
+    /// <summary>An unresponsive name server would block a thread pool thread for too long.</summary>
     [Fact]
     public Task The_lookup_of_the_name_of_a_client_has_a_thread_of_its_own() => OwnProcess.Run(static async () =>
     {
@@ -87,7 +89,7 @@ public sealed class SocketThreadTests
             static url => new X509AuthorityInformationAccessExtension([url], null), TryLater, "it rejected the request"));
     }
 
-    /// <summary>The status first tries the addresses of the other members, and then reads files.</summary>
+    /// <summary>The status reads files after probing the other members' addresses, so it could still be on a socket thread.</summary>
     [Fact]
     public async Task The_status_of_a_member_reads_files_on_a_thread_of_its_own()
     {
@@ -108,7 +110,7 @@ public sealed class SocketThreadTests
                 if (line.Contains("the files have changed", StringComparison.Ordinal))
                     areShared.Enqueue(Thread.CurrentThread is { IsThreadPoolThread: true } or { Name: ".NET Sockets" });
             };
-            for (var i = 0; i < 10; i++)   // the regular look at the files may come first
+            for (var i = 0; i < 10; i++)   // repeated, because the periodic file check may see a change first
             {
                 File.AppendAllText(secret, $"# change {i}\n");
                 await members.Server(1).Operators!.Status();
@@ -117,7 +119,7 @@ public sealed class SocketThreadTests
         });
     }
 
-    /// <summary>The exception for a useless answer shows which thread reads the answers of an authority.</summary>
+    /// <summary>Serves an unusable CRL or OCSP response, and uses the resulting exception to see which thread parses it.</summary>
     private static async Task AnswersAreReadOnPool(Func<string, X509Extension> pointTo, byte[] answer, string fault)
     {
         await ContinueSocketsInline();
@@ -133,7 +135,7 @@ public sealed class SocketThreadTests
         authority.Extensions.Add(pointTo($"http://{web.LocalEndpoint}/"));
         X509Certificate2[] chain = [authority.Issue("CN=client"), authority.Authority];
         byte[] reply = [.. Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {answer.Length}\r\n\r\n"), .. answer];
-        for (var i = 0; i < 20; i++)   // an answer that is there before the question has ended needs no socket thread
+        for (var i = 0; i < 20; i++)   // repeated, because a fast response may be read without involving the socket thread
         {
             var checking = Revocation.FindFault(chain, 1, ageMax: null, queryTimeout: default, isDoubtEnough: true, Cancel);
             using var asker = web.AcceptSocket();
@@ -145,7 +147,9 @@ public sealed class SocketThreadTests
         Assert.Equal([true], areOfPool.Distinct());
     }
 
-    /// <summary>Sets the variable that .NET reads at the first socket of a process, and checks that it has had its effect.</summary>
+    /// <summary>
+    /// Enables inline socket completions and verifies that they work. .NET reads the variable only for a process's first socket.
+    /// </summary>
     private static async Task ContinueSocketsInline()
     {
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");

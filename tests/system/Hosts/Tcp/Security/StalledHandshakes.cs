@@ -4,7 +4,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Connections that send only the first byte of TLS. At a server with one slot, each keeps the others waiting for 2 s.</summary>
+/// <summary>
+/// Connections that send only the first byte of a TLS handshake. If the server has one handshake slot, each blocks it for 2 s.
+/// </summary>
 internal sealed class StalledHandshakes : IDisposable
 {
     private readonly List<Socket> _sockets = [];

@@ -20,7 +20,9 @@ public class SubjectNameTests
     public void A_name_has_the_format_of_Java(string encoded, string text) =>
         Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromBase64String(encoded))));
 
-    /// <summary>A BMPString with the bytes of "root", two names in Latin-1, and ASCII in a BMPString, which stays as in Java.</summary>
+    /// <summary>
+    /// The cases: a BMPString whose bytes spell "root", two Latin-1 names, and ASCII in a BMPString, which is formatted as in Java.
+    /// </summary>
     [Theory]
     [InlineData("1e04726f6f74", "CN=#1e04726f6f74"), InlineData("14044dfc6c6c", "CN=#14044dfc6c6c")]
     [InlineData("14044df66c6c", "CN=#14044df66c6c"), InlineData("1e0400610062", @"CN=\00a\00b")]

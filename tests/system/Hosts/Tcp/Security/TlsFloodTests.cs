@@ -117,7 +117,7 @@ public sealed class TlsFloodTests : IDisposable
         }
     }
 
-    /// <summary>The caller never has two connections at once, but each costs the server a signature.</summary>
+    /// <summary>The client never has two connections open simultaneously, but each handshake costs the server a signature.</summary>
     [Fact]
     public async Task An_address_that_abandons_one_handshake_after_another_is_refused()
     {
@@ -143,7 +143,7 @@ public sealed class TlsFloodTests : IDisposable
                 await client.ConnectAsync(IPAddress.Loopback, server.SecurePort, Cancel);
                 var stream = client.GetStream();
                 await stream.WriteAsync(hello, Cancel);
-                await client.Client.ReceiveAsync(new byte[1], SocketFlags.Peek, Cancel);   // or the server would compute nothing
+                await client.Client.ReceiveAsync(new byte[1], SocketFlags.Peek, Cancel);   // wait until the server has signed
                 client.Client.Shutdown(SocketShutdown.Send);
                 await stream.CopyToAsync(answer, Cancel);
             }

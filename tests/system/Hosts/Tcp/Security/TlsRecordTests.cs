@@ -37,7 +37,7 @@ public sealed class TlsRecordTests
             }
         });
 
-    /// <summary>The client reads only after each burst of appends, so a large burst meets backpressure.</summary>
+    /// <summary>The client reads only after each burst of appends, so a large burst causes backpressure.</summary>
     [Fact]
     public async Task A_client_that_reads_one_frame_whenever_its_socket_is_readable_receives_all_frames()
     {
@@ -68,7 +68,7 @@ public sealed class TlsRecordTests
     public async Task All_frames_of_a_send_except_the_last_share_a_record(int frames, int[] expected) =>
         Assert.Equal(expected, await RecordLengthsOf(Frames(Enumerable.Repeat(100, frames))));
 
-    /// <summary>kazoo takes the first record for the whole reply.</summary>
+    /// <summary>kazoo treats the first TLS record as the whole reply.</summary>
     [Theory]
     [InlineData("rw")]
     [InlineData("imok")]

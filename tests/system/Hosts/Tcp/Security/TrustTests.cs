@@ -123,7 +123,7 @@ public sealed class TrustTests : IAsyncDisposable
         }
     }
 
-    /// <summary>The suite needs a shared key, so no system can offer it. .NET takes it nevertheless.</summary>
+    /// <summary>The suite needs a pre-shared key, so no handshake can use it, although .NET accepts it in a policy.</summary>
     [Fact]
     public async Task A_cipher_suite_with_which_the_system_begins_no_handshake_is_refused()
     {

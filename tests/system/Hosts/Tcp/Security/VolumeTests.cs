@@ -6,7 +6,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Data folders that belong to a group, as in Kubernetes, or to another user than the one who writes.</summary>
+/// <summary>
+/// Data directories that are shared through a group, as in Kubernetes, or owned by a different user than the writing process.
+/// </summary>
 [Slow]
 public sealed class VolumeTests : IDisposable
 {
@@ -53,7 +55,7 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("volume", await Shell("find volume -maxdepth 0 -user 0 -group 2000 -perm -070"));
     }
 
-    /// <summary>An init container writes it. A server that is not root would fail to change it, and warn at each start.</summary>
+    /// <summary>An init container writes myid. A non-root server would fail to change its mode, and would warn at every start.</summary>
     [Fact]
     public async Task The_myid_of_another_user_in_a_volume_is_left_as_it_is()
     {
@@ -168,7 +170,7 @@ public sealed class VolumeTests : IDisposable
             await using var server = await RunningServer.Start(_folder["volume/data"], Cancel);
             Assert.DoesNotContain(words, string.Concat((await server.Server.Operators!.Status()).Problems), StringComparison.Ordinal);
             await JournalFiles.Created(_folder["volume/data"]);
-            // A mount through which the server has opened a file cannot become read-only, so it is prepared elsewhere.
+            // A mount with files open for writing cannot be remounted read-only, so prepare a second bind mount and put it on top.
             await Shell($"mkdir view; mount --bind volume/data view; {mistake}; mount --bind view volume/data; umount view");
             var problems = string.Concat((await server.Server.Operators!.Status()).Problems);
             await Shell("umount -l volume/data; rm -f volume/[0-9]*");
@@ -431,7 +433,7 @@ public sealed class VolumeTests : IDisposable
         await Shell(@"mkdir private; odd=$(printf '\377'); ln -s private ""$odd""; ln -s ""$odd"" planted; chown -h 1234 planted; "
             + @"install -d -o 1234 ""$(printf '\357\277\275')""");
         var refusal = Record.Exception(() => SafePaths.RefusePlanted(_folder["planted/new"]));
-        await Shell(@"rm ""$(printf '\377')""");   // .NET cannot name it
+        await Shell(@"rm ""$(printf '\377')""");   // .NET cannot delete a file whose name is not UTF-8
         Assert.IsType<StartRefusedException>(refusal);
     }
 
@@ -460,7 +462,9 @@ public sealed class VolumeTests : IDisposable
         SafePaths.RefusePlanted(_folder["planted"]);
     }
 
-    /// <summary>Another user exchanges a folder and a link all the time, so some exchanges fall between a check and the use.</summary>
+    /// <summary>
+    /// A TOCTOU race: the attacker keeps swapping a directory and a symlink, so some swaps fall between a check and the use.
+    /// </summary>
     [Fact]
     public async Task A_link_that_is_planted_during_the_work_leads_to_no_file_of_others()
     {
@@ -504,7 +508,7 @@ public sealed class VolumeTests : IDisposable
     [DllImport("libc", EntryPoint = "renameat2")]
     private static extern int Rename(int fromFolder, byte[] from, int toFolder, byte[] to, uint flags);
 
-    /// <summary>Serves without the powers of root, and runs a command as soon as a condition holds.</summary>
+    /// <summary>Starts a server without root's capabilities, and runs a shell command as soon as a condition holds.</summary>
     private Task<string> WhileServing(string options, string condition, string command) => Shell($"""
         setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve {options} \
             --clientPort {ServerProcess.FreePort()} > log 2>&1 &

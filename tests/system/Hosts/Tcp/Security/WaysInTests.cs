@@ -10,7 +10,10 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The table of the ways in from SECURITY.md: a stranger asks for everything on each, and gets what the table says.</summary>
+/// <summary>
+/// Checks the "Entry points" table of SECURITY.md: an unauthenticated client requests everything at each entry point, and must get exactly
+/// what the table lists.
+/// </summary>
 public sealed class WaysInTests : IDisposable
 {
     private static readonly HttpClient Client = new();
@@ -37,7 +40,7 @@ public sealed class WaysInTests : IDisposable
         await StoreZnodes();
         await using var server = await Start(kind, whitelist);
         using var bystander = await Connect(server, kind);
-        Directory.CreateDirectory(_folder["data/set-aside"]);   // a problem whose text names the folder
+        Directory.CreateDirectory(_folder["data/set-aside"]);   // causes a problem whose text reveals the data directory's path
         _folder.Write("data/set-aside/superblock", "");
         var answers = new Dictionary<string, string>
         {
@@ -190,7 +193,10 @@ public sealed class WaysInTests : IDisposable
         }
     }
 
-    /// <summary>Returns all pages, also commands that this test does not know. Errors are left out, since they repeat the path.</summary>
+    /// <summary>
+    /// Returns the text of all pages, including every command listed at /commands. Error pages are omitted, because they echo the requested
+    /// path.
+    /// </summary>
     private static async Task<string> Pages(HttpPort port)
     {
         var commands = Regex.Matches(await Page("/commands"), "href=\"(.*?)\"").Select(static link => link.Groups[1].Value);

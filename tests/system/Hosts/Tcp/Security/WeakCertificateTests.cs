@@ -5,7 +5,10 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Chains that an attacker can forge or misuse. A client of .NET may not send them, so the tests ask the check itself.</summary>
+/// <summary>
+/// Certificate chains that an attacker could forge or misuse. A .NET client may refuse to send them, so most tests call the verification
+/// directly.
+/// </summary>
 public sealed class WeakCertificateTests
 {
     private const string Weak = "relies on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one";
@@ -99,7 +102,7 @@ public sealed class WeakCertificateTests
         Assert.Equal(isServed, await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
     }
 
-    /// <summary>The generator of .NET does not sign with MD5.</summary>
+    /// <summary>A custom signer, because .NET's own signature generator does not support MD5.</summary>
     private sealed class RsaSigner(RSA key) : X509SignatureGenerator
     {
         public override byte[] GetSignatureAlgorithmIdentifier(HashAlgorithmName hashAlgorithm) =>
