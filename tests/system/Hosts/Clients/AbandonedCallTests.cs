@@ -117,7 +117,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_dequeue_whose_delete_is_lost_ends_with_its_connection_and_takes_no_item_later()
+    public async Task A_dequeue_whose_delete_is_lost_fails_after_the_disconnect_and_is_not_retried()
     {
         await _client.Queue("/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
         var transport = new CutAtDelete(_transport);

@@ -19,7 +19,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
     };
 
     [Fact]
-    public async Task A_client_certificate_is_an_identity_with_its_permissions()
+    public async Task A_client_certificate_gives_an_x509_identity_that_ACLs_apply_to()
     {
         Tools.NeedOpenSsl();
         await using var server = await Start(Cancel);
@@ -38,7 +38,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
     }
 
     [Fact]
-    public async Task Servers_without_trust_or_TLS_are_abandoned_and_the_message_says_why()
+    public async Task Connecting_fails_with_the_reason_if_a_certificate_is_untrusted_or_TLS_is_off()
     {
         Tools.NeedOpenSsl();
         await using var server = await Start(Cancel);
@@ -66,7 +66,7 @@ public sealed class ClientTlsAtQuorate(TlsAuthority authority) : ClientTlsTests(
     private protected override Task<SecureServer> Start(CancellationToken cancel) => SecureServer.Start(Authority, cancel);
 
     [Fact]
-    public void Invalid_files_are_named()
+    public void The_error_for_an_invalid_PEM_file_includes_its_path()
     {
         Tools.NeedOpenSsl();
         foreach (var make in (Action[])[

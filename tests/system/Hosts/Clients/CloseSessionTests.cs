@@ -30,7 +30,7 @@ public sealed class CloseSessionTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task A_server_that_demands_an_identity_closes_a_session_only_with_one()
+    public async Task Closing_a_session_needs_a_credential_if_the_server_requires_authentication()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(
@@ -50,7 +50,7 @@ public sealed class CloseSessionTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task A_close_is_repeated_after_the_session_has_moved_and_ends_at_the_connect_timeout()
+    public async Task A_close_is_retried_after_SessionMoved_and_gives_up_at_the_connect_timeout()
     {
         var cancel = TestContext.Current.CancellationToken;
         var closes = 0;

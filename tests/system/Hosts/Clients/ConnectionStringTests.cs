@@ -13,7 +13,7 @@ public class ConnectionStringTests
     [InlineData("zk_1.example.com.,1.zk-0", "zk_1.example.com.:2181,1.zk-0:2181")]
     [InlineData("[fe80::1%1]:5", "[fe80::1%1]:5")]
     [InlineData("a/env=prod/my app@2", "a:2181/env=prod/my app@2")]
-    public void Says(string text, string meaning) => Assert.Equal(meaning, ConnectionString.Parse(text).ToString());
+    public void A_valid_string_is_parsed(string text, string meaning) => Assert.Equal(meaning, ConnectionString.Parse(text).ToString());
 
     [Theory]
     [InlineData("", "it lists no servers")]

@@ -54,13 +54,13 @@ public sealed class ExceptionTests
     }
 
     [Fact]
-    public void Transient_errors_are_those_that_a_repeated_request_can_overcome() => Assert.Equal(
+    public void Only_errors_that_a_retry_can_fix_are_transient() => Assert.Equal(
         [nameof(ConnectionLossException), nameof(ReconfigRejectedException), nameof(TooManyRequestsException)],
         All().Where(static pair => pair.Error.IsTransient).Select(static pair => pair.Error.GetType().Name).Distinct()
             .Order(StringComparer.Ordinal));
 
     [Fact]
-    public void No_exception_type_but_the_base_covers_another()
+    public void Every_exception_type_is_sealed_and_derives_directly_from_QuorateException()
     {
         var types =
             typeof(QuorateException).Assembly.GetExportedTypes().Where(static type => type.IsAssignableTo(typeof(Exception))).ToList();

@@ -21,7 +21,7 @@ public class FaultTests
         }, Cancel).AsTask();
 
     [Fact]
-    public async Task A_transport_that_throws_costs_only_its_connection()
+    public async Task The_client_reconnects_when_its_transport_throws()
     {
         var left = 3;
         var server = new ScriptedServer { Throws = call => call == "Connect" && Interlocked.Decrement(ref left) >= 0 };
@@ -36,7 +36,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task An_unreadable_reply_costs_only_its_request()
+    public async Task An_undecodable_reply_fails_only_its_request()
     {
         var server = new ScriptedServer
         {
@@ -52,7 +52,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task An_invalid_frame_costs_only_the_connection_and_the_reason_is_reported()
+    public async Task An_invalid_frame_causes_a_connection_loss_but_the_session_survives()
     {
         var server = new ScriptedServer { Answer = static (_, op) => op == OpCode.GetData ? [1, 2, 3] : null };
         await using var client = await Connect(server);
@@ -65,7 +65,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task Servers_that_open_no_session_are_named_with_the_reason()
+    public async Task A_failed_connect_lists_the_servers_and_the_reason()
     {
         var options = new QuorateOptions
         {

@@ -23,7 +23,7 @@ public sealed class FenceTests
 
     [Slow]
     [Fact]
-    public async Task An_isolated_leader_ends_at_its_deadline_before_another_follows()
+    public async Task An_isolated_leader_loses_leadership_at_its_fence_before_a_successor_is_elected()
     {
         using var ensemble = Start();
         await using var client = await Connect(ensemble, "member-1", 6);

@@ -5,7 +5,7 @@ namespace Quorate.Tests.Hosts.Clients;
 public class FrameInboxTests
 {
     [Fact]
-    public void Frames_are_found_in_any_stream() => Gen.Select(Gen.Byte.Array[0, 40].Array[1, 8], Gen.Int[1, 30]).Sample((frames, cut) =>
+    public void Split_frames_are_reassembled() => Gen.Select(Gen.Byte.Array[0, 40].Array[1, 8], Gen.Int[1, 30]).Sample((frames, cut) =>
     {
         var stream = frames.SelectMany(frame => new JuteBytes().Raw(frame).ToFrame()).ToArray();
         var inbox = new FrameInbox(1000);

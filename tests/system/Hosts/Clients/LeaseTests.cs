@@ -20,7 +20,7 @@ public class LeaseTests
     };
 
     [Fact]
-    public async Task Any_timeout_is_possible()
+    public async Task Timeouts_up_to_TimeSpan_MaxValue_are_accepted()
     {
         using var ensemble = MemoryEnsemble.Start();
         var options = At(ensemble) with { ConnectTimeout = TimeSpan.MaxValue, CloseTimeout = TimeSpan.MaxValue };
@@ -34,7 +34,7 @@ public class LeaseTests
     }
 
     [Fact]
-    public async Task The_replies_for_a_waiter_do_not_grow_with_the_waiters_of_its_session()
+    public async Task Reply_bytes_per_lock_waiter_do_not_grow_with_the_number_of_waiters_in_the_session()
     {
         const int Waiters = 300;
         using var ensemble = MemoryEnsemble.Start();
@@ -49,7 +49,7 @@ public class LeaseTests
     }
 
     [Fact]
-    public async Task A_path_is_created_although_the_servers_delete_its_parent_in_between()
+    public async Task EnsureExists_retries_if_the_parent_is_deleted_concurrently()
     {
         var results = new Queue<ErrorCode>([ErrorCode.NodeExists, ErrorCode.NoNode, ErrorCode.Ok, ErrorCode.Ok]);
         var server = new ScriptedServer
@@ -117,7 +117,7 @@ public class LeaseTests
     }
 
     [Fact]
-    public async Task A_request_that_was_not_sent_is_not_blamed_on_a_server()
+    public async Task An_oversized_recipe_request_fails_with_an_error_about_the_clients_own_limit()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble) with { MaxRequestBytes = 200_000 }, Cancel);

@@ -15,7 +15,7 @@ public sealed class LeaseTokenTests
         new() { ConnectionString = ensemble.ConnectionString, SessionTimeout = TimeSpan.FromSeconds(40) };
 
     [Fact]
-    public async Task Callbacks_that_block_delay_no_token_and_take_only_a_few_threads()
+    public async Task Blocking_callbacks_do_not_delay_cancellation_and_use_a_bounded_number_of_threads()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
@@ -49,7 +49,7 @@ public sealed class LeaseTokenTests
     }
 
     [Fact]
-    public async Task Code_after_a_cancelled_wait_delays_no_linked_token()
+    public async Task A_blocking_continuation_does_not_delay_the_cancellation_of_a_linked_token()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
@@ -61,7 +61,7 @@ public sealed class LeaseTokenTests
     }
 
     [Fact]
-    public void A_lease_ends_before_the_fence_by_the_lead_of_its_host()
+    public void FenceLead_moves_the_fence_earlier()
     {
         var lead = TimeSpan.FromMilliseconds(100);
         var early = new ScriptedClient(new() { FenceLead = lead }).Attached();

@@ -25,7 +25,7 @@ public sealed class LongDataTests : IDisposable
     public void Dispose() => _ensemble.Dispose();
 
     [Fact]
-    public async Task A_registration_fails_once()
+    public async Task An_oversized_registration_fails_instead_of_retrying_forever()
     {
         await using var connection = new QuorateConnection(Options);
         var instance = new ServiceInstance
@@ -38,14 +38,14 @@ public sealed class LongDataTests : IDisposable
     }
 
     [Fact]
-    public async Task Joining_a_group_fails_once()
+    public async Task Joining_a_group_with_oversized_data_fails_instead_of_retrying_forever()
     {
         await using var connection = new QuorateConnection(Options);
         await FailsOnce(connection, () => connection.JoinGroupAsync("/group", "me", Long, Cancel).AsTask());
     }
 
     [Fact]
-    public async Task Acquiring_a_lock_fails_once()
+    public async Task Acquiring_a_lock_with_oversized_data_fails_instead_of_retrying_forever()
     {
         await using var connection = new QuorateConnection(Options);
         var client = await connection.GetSessionAsync(Cancel);

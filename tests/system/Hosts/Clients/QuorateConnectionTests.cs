@@ -31,7 +31,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task Data_is_read_and_written_below_the_chroot_in_one_session_after_the_other()
+    public async Task Reads_and_writes_use_the_chroot_across_successive_sessions()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var connection = new QuorateConnection(At(ensemble) with { ConnectionString = "member-1/app", CreateChroot = true });
@@ -56,7 +56,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task A_write_that_waits_while_its_session_ends_is_carried_out_once_in_the_next()
+    public async Task A_write_queued_when_its_session_expires_runs_once_in_the_next_session()
     {
         using var ensemble = MemoryEnsemble.Start();
         var network = new MemoryTransport(ensemble);
@@ -87,7 +87,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task A_lease_tells_its_deadline_as_a_date_and_as_the_time_that_is_left()
+    public async Task A_lease_reports_its_deadline_and_remaining_time()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
         await using var connection = new QuorateConnection(ensemble.ConnectionString);
@@ -277,7 +277,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task A_caller_waits_no_longer_than_its_token()
+    public async Task Waiting_for_a_session_can_be_cancelled()
     {
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();

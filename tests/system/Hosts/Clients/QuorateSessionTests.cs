@@ -118,7 +118,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task Lasting_watches_report_every_change_until_they_are_disposed()
+    public async Task Persistent_watches_report_every_change_until_they_are_disposed()
     {
         await using var client = await Connect();
         await using var other = await Connect();
@@ -139,7 +139,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task Identities_have_their_permissions()
+    public async Task ACLs_are_enforced_for_digest_identities()
     {
         await using var owner = await Connect();
         await using var stranger = await Connect();
@@ -272,7 +272,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_missing_chroot_is_named()
+    public async Task The_error_for_a_missing_chroot_names_it_and_suggests_CreateChroot()
     {
         var refusal = await Assert.ThrowsAsync<ArgumentException>(() => QuorateSession.ConnectAsync(Server + "/no/such", Cancel).AsTask());
         Assert.Contains("/no/such", refusal.Message, StringComparison.Ordinal);

@@ -170,7 +170,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task A_semaphore_admits_its_number_of_holders()
+    public async Task A_semaphore_admits_as_many_holders_as_it_has_permits()
     {
         await using var client = await Connect();
         Assert.Equal("permits", Assert.Throws<ArgumentOutOfRangeException>(() => client.Semaphore("/lanes", permits: 0)).ParamName);
@@ -199,7 +199,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task Disposing_a_client_ends_everything()
+    public async Task Disposing_a_client_releases_its_locks_and_fails_its_waiters()
     {
         var client = await Connect();
         await using var other = await Connect();
@@ -217,7 +217,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task A_refusal_is_reported_with_the_path()
+    public async Task A_rejected_lock_acquisition_reports_the_path()
     {
         await using var client = await Connect();
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
@@ -231,7 +231,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task A_disposed_election_is_no_candidate()
+    public async Task Disposing_an_election_withdraws_its_candidacy()
     {
         await using var client = await Connect();
         await using var first = client.Election("/master");

@@ -62,7 +62,7 @@ public class ReconnectTests
     }
 
     [Fact]
-    public async Task The_end_of_a_session_by_the_ensemble_is_reported()
+    public async Task A_session_expiry_is_reported_to_the_client()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);

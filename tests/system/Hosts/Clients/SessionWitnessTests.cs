@@ -64,7 +64,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_witness_that_must_stop_stays_for_a_process_that_is_killed_next_and_no_longer()
+    public async Task A_stopping_witness_waits_for_the_last_process_to_exit_and_closes_its_session()
     {
         var holder = await Hold(Sleeper());
         await _stop.CancelAsync();
@@ -102,7 +102,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
 
     /// <summary>Under QEMU, a process reads a false start time for itself: the time when its emulation began, or 0.</summary>
     [Fact]
-    public async Task A_start_time_that_an_emulator_has_made_up_is_no_proof()
+    public async Task A_false_start_time_from_an_emulator_is_not_mistaken_for_pid_reuse()
     {
         var owner = Sleeper();
         Watch();
@@ -114,7 +114,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_file_from_another_machine_or_namespace_is_no_proof()
+    public async Task A_session_file_from_another_machine_or_namespace_does_not_get_its_session_closed()
     {
         var (dead, scope) = (Dead(), Linux.Self().Scope);
         Watch();
@@ -127,7 +127,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Files_that_others_can_change_and_malformed_ones_are_ignored_and_never_quoted()
+    public async Task Insecure_and_malformed_session_files_are_ignored_without_logging_their_content()
     {
         var cancel = TestContext.Current.CancellationToken;
         var file = await Open(Dead());
@@ -151,7 +151,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task The_file_of_another_user_leads_only_to_the_servers_of_the_witness_and_many_files_keep_nobody_out()
+    public async Task Session_files_of_other_users_must_list_the_witnesss_servers_and_are_limited_per_user()
     {
         var cancel = TestContext.Current.CancellationToken;
         Assert.SkipUnless(Linux.User() == 0, "only root can give files away");
@@ -170,7 +170,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Sessions_that_wait_for_their_close_count_for_the_limit_of_their_user()
+    public async Task Sessions_in_their_lock_delay_count_toward_the_per_user_limit()
     {
         var delayed = await Open(Dead()) with { LockDelay = SessionFile.LockDelayMax };
         for (var i = 0; i < SessionWitness.SessionsPerUserMax - 1; i++)
@@ -184,7 +184,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_session_stays_for_its_lock_delay_and_for_good_if_its_file_was_deleted()
+    public async Task A_session_is_closed_only_after_its_lock_delay_and_not_at_all_if_its_file_was_deleted()
     {
         Watch();
         var resumed = await Open(Sleeper());
@@ -202,7 +202,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task A_witness_that_is_cut_off_closes_the_session_afterwards()
+    public async Task A_disconnected_witness_closes_the_session_when_the_network_recovers()
     {
         using var cable = new CuttableConnection(_server!.Port);
         cable.Cut();
@@ -228,7 +228,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task A_client_keeps_a_private_file_until_its_session_is_over_for_certain()
+    public async Task A_client_keeps_its_owner_only_session_file_until_the_close_is_confirmed()
     {
         var cancel = TestContext.Current.CancellationToken;
         var options = Options with { SessionDirectory = _folder["new"], LockDelay = TimeSpan.FromSeconds(2) };
@@ -248,7 +248,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_folder_that_cannot_be_written_is_an_error_that_names_it()
+    public async Task The_error_for_an_unwritable_session_directory_includes_its_path()
     {
         var folder = Write("file", "") + "/below";
         var error = await Assert.ThrowsAsync<ArgumentException>(() => Connect(Options with { SessionDirectory = folder }));
@@ -281,7 +281,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     [Theory(Timeout = 300_000)]
     [InlineData("--mount", "mount -t tmpfs hidden /proc/$!")]
     [InlineData("--pid", "true")]
-    public async Task The_command_takes_no_living_process_for_dead_where_proc_does_not_show_it(string space, string hide)
+    public async Task The_witness_command_does_not_treat_a_process_hidden_from_proc_as_dead(string space, string hide)
     {
         var cancel = TestContext.Current.CancellationToken;
         Assert.SkipUnless((await Script.Run(new("unshare", [space, "--fork", "true"]), cancel)).Exit == 0, "only root creates namespaces");

@@ -18,7 +18,7 @@ public abstract class SharedQueueTests : TwoServers
     [InlineData("write", "write")]
     [InlineData("write", "read")]
     [InlineData("read", "write")]
-    public async Task With_kazoo(string other, string ours)
+    public async Task The_client_takes_turns_with_kazoo_on_one_lock_or_election(string other, string ours)
     {
         Tools.NeedKazoo();
         // A kazoo reader waits for the last writer in the queue, even if that writer queued after it. To avoid a deadlock, no writer may
@@ -35,7 +35,7 @@ public abstract class SharedQueueTests : TwoServers
     [InlineData("write", "write")]
     [InlineData("write", "read")]
     [InlineData("read", "write")]
-    public async Task With_Curator(string other, string ours)
+    public async Task The_client_takes_turns_with_Curator_on_one_lock_or_election(string other, string ours)
     {
         Tools.NeedCurator();
         string[] jars = [$"{Tools.JarFolder}/curator-recipes.jar", $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"];

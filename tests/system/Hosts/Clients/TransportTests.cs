@@ -52,7 +52,7 @@ public class TransportTests
     }
 
     [Fact]
-    public async Task The_end_of_the_connected_member_is_reported()
+    public async Task A_memory_connection_reports_its_close_when_the_member_is_killed_or_disposed()
     {
         for (var round = 0; round < 20; round++)
         {

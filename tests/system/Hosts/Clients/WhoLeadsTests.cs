@@ -38,7 +38,7 @@ public sealed class WhoLeadsTests : IDisposable
     }
 
     [Fact]
-    public async Task Locks_and_elections_name_their_process_unless_they_have_data_of_their_own()
+    public async Task Lock_and_election_znodes_hold_the_machine_name_and_pid_by_default()
     {
         await using var connection = Connect(TimeSpan.FromSeconds(40));
         await using var held = await connection.Lock("/lock").AcquireAsync(cancellationToken: Cancel);

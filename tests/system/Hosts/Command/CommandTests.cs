@@ -113,7 +113,7 @@ public sealed class CommandTests : IDisposable
     [InlineData("JVMFLAGS", "-Dzookeeper.admin.enableServer=false", false)]
     [InlineData("QUORATE_METRICS_PROVIDER_CLASS_NAME", "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider", false)]
     [InlineData("QUORATE_CLOSED", "true", false)]
-    public void Settings_for_HTTP_or_against_strangers_keep_the_default_console_closed(string variable, string value, bool opens)
+    public void HTTP_settings_or_closed_mode_disable_the_default_console(string variable, string value, bool opens)
     {
         var options = new ZooConfig().AddEnvironment(new Dictionary<string, string> { [variable] = value }).Build();
         Assert.Equal(opens, options.HttpWithConsole is not null);
@@ -130,7 +130,7 @@ public sealed class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_key_that_the_help_leaves_out_is_an_option_too()
+    public async Task A_key_omitted_from_the_help_still_works_as_an_option()
     {
         var (_, _, errors) = await Run("serve", "--snapCount", "many");
         Assert.Contains("--snapCount: snapCount=many is not allowed", errors, StringComparison.Ordinal);
@@ -164,7 +164,7 @@ public sealed class CommandTests : IDisposable
     [Theory]
     [InlineData(Terminate)]
     [InlineData(Interrupt)]
-    public async Task A_server_prints_its_address_and_stops_in_order_on_request(int signal)
+    public async Task A_server_prints_its_address_and_shuts_down_cleanly_on_a_signal(int signal)
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
         var port = ServerProcess.FreePort();

@@ -74,7 +74,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
     [InlineData("--members 10", "--members 10 is not allowed: expected 1 to 9.")]
     [InlineData("--members 0", "--members 0 is not allowed: expected 1 to 9.")]
     [InlineData("--port 65535", "--port 65535 is not allowed")]
-    public async Task Impossible_requests_are_refused_in_one_line(string arguments, string refusal)
+    public async Task Out_of_range_options_are_rejected_with_a_one_line_error(string arguments, string refusal)
     {
         var process = Start(arguments.Split(' '));
         Assert.StartsWith($"quorate: {refusal}", (await process.StandardError.ReadToEndAsync(Cancel)).TrimEnd(), StringComparison.Ordinal);

@@ -8,7 +8,7 @@ public sealed class OutageLogTests
     private readonly OutageLog _log = new();
 
     [Fact]
-    public void An_outage_of_a_day_has_its_reason_a_few_reminders_and_its_end()
+    public void A_day_long_outage_logs_its_reason_a_few_reminders_and_the_reconnect()
     {
         var lines = Outage(from: 0, seconds: 86_400, "Refused.");
         Assert.Equal("No connection for 2 s. Refused. Retrying.", lines[0]);
@@ -27,7 +27,7 @@ public sealed class OutageLogTests
     }
 
     [Fact]
-    public void The_first_failure_to_open_a_session_does_not_wait_for_a_reminder()
+    public void The_first_failure_to_open_a_session_is_logged_immediately()
     {
         Assert.Single(Outage(from: 0, seconds: 10, "Refused."));
         Assert.Equal(["No connection for 10 s. No chroot. Retrying."], Outage(from: 10, seconds: 50, "Refused.", "No chroot."));

@@ -15,7 +15,7 @@ public sealed class SignalCopiesTests
         static (signal, toGroup, isAtGuard, reachesBoth, delay) => new Kill(signal, toGroup, isAtGuard, reachesBoth, delay));
 
     [Fact]
-    public void Each_kill_counts_once() => Kills.Array[1, 20].Sample(static kills =>
+    public void A_signal_that_reaches_several_processes_counts_once() => Kills.Array[1, 20].Sample(static kills =>
     {
         var (copies, now) = (new SignalCopies(), TimeSpan.Zero);
         foreach (var kill in kills)
@@ -44,7 +44,7 @@ public sealed class SignalCopiesTests
         });
 
     [Fact]
-    public void A_burst_that_the_group_shows_as_one_signal_went_to_the_group_and_a_later_signal_did_not()
+    public void A_coalesced_burst_counts_as_sent_to_the_group_but_a_later_signal_does_not()
     {
         var copies = new SignalCopies();
         copies.ReachedGroup(Term, TimeSpan.Zero);
@@ -59,7 +59,7 @@ public sealed class SignalCopiesTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_signal_waits_for_a_sender_that_goes_from_process_to_process(bool isPassedByGuard)
+    public void A_signal_sent_to_each_process_in_turn_counts_as_one_group_signal(bool isPassedByGuard)
     {
         var copies = new SignalCopies();
         copies.Reached(Term, isAtGuard: false, TimeSpan.Zero);
@@ -71,7 +71,7 @@ public sealed class SignalCopiesTests
     }
 
     [Fact]
-    public void A_signal_to_the_companion_alone_is_forgotten()
+    public void A_group_signal_that_reached_no_other_process_does_not_affect_a_later_signal()
     {
         var copies = new SignalCopies();
         copies.ReachedGroup(Term, TimeSpan.Zero);

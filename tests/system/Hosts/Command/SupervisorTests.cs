@@ -18,7 +18,7 @@ public sealed class SupervisorTests
     }
 
     [Fact]
-    public void Each_decision_has_its_cause_and_comes_in_time()
+    public void Every_supervisor_action_is_justified_and_none_is_late()
     {
         HashSet<JobAction> seen = [];
         Gen.Select(Times, Times, Gen.OneOf(Times, Gen.Const(Supervisor.Never)), Times, Gen.Select(Times, Happenings, Times).Array[0, 25])
@@ -34,7 +34,7 @@ public sealed class SupervisorTests
     }
 
     [Fact]
-    public void A_tree_whose_guard_has_ended_is_killed_at_once()
+    public void A_process_tree_is_killed_immediately_when_its_guard_process_exits()
     {
         var supervisor = new Supervisor();
         supervisor.Adopt();
@@ -42,7 +42,7 @@ public sealed class SupervisorTests
     }
 
     [Fact]
-    public void A_long_grace_leaves_a_healthy_lease_alone()
+    public void The_grace_period_before_lease_expiry_is_capped_at_a_third_of_the_timeout()
     {
         var times = JobTimes.UnderLease(TimeSpan.FromSeconds(9), killAfter: TimeSpan.FromMinutes(1));
         Assert.Equal((TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(3)), (times.Grace, times.LeaseGrace));
@@ -50,7 +50,7 @@ public sealed class SupervisorTests
 
     /// <summary>With ZooKeeper's servers, half of the lease is left when the client asks to extend it.</summary>
     [Fact]
-    public void No_grace_stops_a_program_before_the_servers_had_time_to_extend_its_lease() =>
+    public void The_grace_period_never_begins_before_the_servers_had_time_to_extend_the_lease() =>
         Gen.Select(Gen.Int[1000, 12_000], Gen.Int[0, 12_000].Nullable()).Sample((timeout, killAfter) =>
         {
             var times = JobTimes.UnderLease(Milliseconds(timeout), killAfter is { } given ? Milliseconds(given) : null);
@@ -62,7 +62,7 @@ public sealed class SupervisorTests
         });
 
     [Fact]
-    public void A_host_that_waits_for_each_turn_keeps_turns_to_kill_the_tree() =>
+    public void Persistent_scheduling_delays_make_the_supervisor_send_SIGKILL_earlier() =>
         Gen.Select(Gen.Int[20, 250], Gen.Int[20_000, 30_000]).Sample((delay, leaseEnd) =>
         {
             var (terminated, killed) = EndOfLease(Milliseconds(leaseEnd), _ => Milliseconds(delay));
@@ -71,7 +71,7 @@ public sealed class SupervisorTests
         });
 
     [Fact]
-    public void A_search_that_is_cut_short_leaves_most_of_the_grace_for_SIGKILL() => Gen.Int[1000, 60_000].Sample(timeout =>
+    public void A_process_tree_scan_is_cut_short_to_leave_most_of_the_grace_period_for_SIGKILL() => Gen.Int[1000, 60_000].Sample(timeout =>
     {
         var (supervisor, times) = (new Supervisor(), JobTimes.UnderLease(Milliseconds(timeout), killAfter: null));
         supervisor.LeaseEnds(Milliseconds(timeout));
@@ -86,14 +86,14 @@ public sealed class SupervisorTests
     });
 
     [Fact]
-    public void A_single_delay_does_not_shorten_the_grace() => Gen.Int[0, 5000].Sample(delay =>
+    public void A_single_scheduling_delay_does_not_shorten_the_grace_period() => Gen.Int[0, 5000].Sample(delay =>
     {
         var (terminated, killed) = EndOfLease(TimeSpan.FromSeconds(12), turn => Milliseconds(turn == 3 ? delay : 0));
         Assert.InRange(killed - terminated, Milliseconds(2400), Milliseconds(2600));
     });
 
     [Fact]
-    public void A_long_search_for_the_tree_brings_SIGKILL_forward() => Gen.Int[0, 600].Sample(search =>
+    public void A_slow_process_tree_scan_makes_the_supervisor_send_SIGKILL_earlier() => Gen.Int[0, 600].Sample(search =>
     {
         var supervisor = new Supervisor();
         supervisor.LeaseEnds(Milliseconds(10_000));

@@ -433,7 +433,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public void Unreadable_settings_are_named_unless_they_are_optional()
+    public void Without_servers_required_settings_fail_to_load_and_optional_ones_are_empty()
     {
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();

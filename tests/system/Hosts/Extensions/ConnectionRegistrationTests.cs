@@ -52,7 +52,7 @@ public sealed class ConnectionRegistrationTests
     }
 
     [Fact]
-    public async Task A_missing_connection_string_is_named_at_the_start()
+    public async Task A_missing_connection_string_is_reported_at_startup()
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.AddKeyedQuorateClient("west");

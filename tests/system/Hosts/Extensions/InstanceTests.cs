@@ -80,7 +80,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     [Fact]
-    public async Task The_log_warns_that_callers_take_a_name_with_a_dot_for_a_host()
+    public async Task A_service_name_with_a_dot_logs_a_warning_because_it_looks_like_a_host_name()
     {
         var builder = Application();
         builder.Services.AddQuorateServiceInstance("shop.orders").AddSingleton<IServer>(new Listening("http://[::]:8080"));

@@ -100,7 +100,7 @@ public sealed class JobRulesTests
     }
 
     [Fact]
-    public void The_decision_after_fifty_years_of_missed_seconds_does_not_visit_them_all()
+    public void Counting_skipped_runs_is_capped_after_fifty_years_of_downtime()
     {
         var rules = Rules("* * * * * *");
         var attempt = Assert.IsType<JobStep.Attempt>(rules.Decide(new(new("* * * * * *", "UTC"), Noon.AddYears(-50)), new(Noon, Noon)));
@@ -110,7 +110,7 @@ public sealed class JobRulesTests
     [Theory]
     [InlineData(0, "01-11 03:00, 01-12 03:00")]
     [InlineData(24, "01-11 02:00, 01-12 03:00, 01-13 03:00")]
-    public void A_new_schedule_runs_nothing_from_its_past_and_makes_up_what_the_old_schedule_missed(int hoursDown, string expected)
+    public void A_new_schedule_is_not_retroactive_and_missed_runs_of_the_old_one_are_caught_up(int hoursDown, string expected)
     {
         var job = new Job("0 2 * * *", new(), Noon.AddHours(-9.5));
         job.Deploy("0 3 * * *");
@@ -191,7 +191,7 @@ public sealed class JobRulesTests
     }
 
     [Fact]
-    public void Each_kind_of_trouble_is_a_problem()
+    public void Overdue_abandoned_crashing_and_failing_runs_and_wrong_clocks_are_reported()
     {
         var rules = Rules("0 2 * * *");
         Assert.Null(rules.FindProblem(Started with { Pending = new(Noon, Attempts: 3) }, Noon));

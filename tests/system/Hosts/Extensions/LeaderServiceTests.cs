@@ -93,7 +93,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task After_a_near_miss_of_the_deadline_only_a_leadership_whose_work_still_runs_is_kept()
+    public async Task After_a_reconnect_just_before_the_deadline_a_lease_is_kept_only_while_its_work_still_runs()
     {
         var network = new MemoryTransport(_ensemble);
         using var host = await Start(network);
@@ -186,7 +186,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public void An_election_has_one_candidate_in_a_host()
+    public void Registering_two_services_for_the_same_election_is_rejected()
     {
         var services = new ServiceCollection().AddLeaderService<Job>("/a/leader").AddScheduledJob<Job>("/b", "@daily");
         services.AddLeaderService<Job>("/a/leader", connectionKey: "other");

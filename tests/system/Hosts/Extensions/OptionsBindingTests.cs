@@ -87,7 +87,7 @@ public sealed class OptionsBindingTests
     [InlineData("main:Tls:Ca=ca.pem", "QuorateClient:main:Tls:Ca is not a setting")]
     [InlineData("Tls:KeyFile=own.key", "needs a QuorateClient:Tls:CertificateFile")]
     [InlineData("Tls:CaFile=missing.pem", "'missing.pem' cannot be used for TLS")]
-    public void A_protection_that_is_not_understood_is_an_error(string setting, string says) =>
+    public void An_invalid_ACL_or_TLS_setting_is_an_error(string setting, string says) =>
         Assert.Contains(says, Assert.Throws<InvalidOperationException>(() => Bind(setting)).Message, StringComparison.Ordinal);
 
     private static QuorateOptions Bind(params string[] settings)

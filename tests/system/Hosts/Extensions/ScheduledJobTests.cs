@@ -64,7 +64,7 @@ public sealed class ScheduledJobTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_run_that_a_stop_cancels_is_repeated_elsewhere_after_it_has_ended_even_if_it_returns(bool throws)
+    public async Task A_run_cancelled_by_a_shutdown_is_repeated_on_another_instance_whether_it_throws_or_returns(bool throws)
     {
         using var first = await StartAndWait(Two);
         using var second = await Start();
@@ -109,7 +109,7 @@ public sealed class ScheduledJobTests : IDisposable
     [InlineData("through")]
     [InlineData("pending")]
     [InlineData("lastSuccess")]
-    public async Task A_lost_answer_to_a_write_of_the_record_changes_nothing(string wordInRecord)
+    public async Task A_lost_reply_to_a_job_record_write_neither_skips_nor_repeats_the_run(string wordInRecord)
     {
         var network = new AnswerLosingTransport(new(_ensemble), Encoding.UTF8.GetBytes(wordInRecord));
         using var host = await Start(network: network);
@@ -179,7 +179,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public async Task A_deadline_for_progress_ends_with_its_attempt()
+    public async Task A_ResignAfter_deadline_is_cleared_when_the_attempt_completes()
     {
         using var host = await StartAndWait(Two);
         var call = await AdvanceToCall(Two);
@@ -210,7 +210,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public async Task Foreign_data_in_the_record_are_reported_and_the_job_starts_anew_when_they_are_deleted()
+    public async Task An_unparsable_job_record_is_reported_and_deleting_it_restarts_the_schedule()
     {
         await using var connection = new QuorateConnection(_ensemble.ConnectionString);
         await connection.EnsureExistsAsync($"{_path}/record", Cancel);

@@ -154,7 +154,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_saved_copy_is_not_redated_while_the_root_is_missing()
+    public async Task The_timestamp_of_the_saved_copy_is_not_refreshed_while_the_root_is_missing()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
         await using var connection = new QuorateConnection(ensemble.ConnectionString);
@@ -203,7 +203,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Saved_settings_belong_to_the_servers_of_their_connection_string_in_any_order()
+    public void Saved_settings_are_keyed_by_the_connection_string_regardless_of_server_order()
     {
         using var staging = MemoryEnsemble.Start();
         Assert.Throws<InvalidOperationException>(() => StartCutOff("/app", optional: false, staging.ConnectionString));

@@ -124,7 +124,7 @@ public sealed class CatalogueTests
     public void Healthy_members_have_no_problem() => Assert.Empty(Check(Healthy));
 
     [Fact]
-    public void Each_code_has_facts_that_lead_to_it() =>
+    public void Every_problem_code_has_a_test_case() =>
         Assert.All(Codes, static code => Assert.Equal([code], Examples[code]().Select(static problem => problem?.Code)));
 
     [Fact]
@@ -137,7 +137,7 @@ public sealed class CatalogueTests
     }
 
     [Fact]
-    public void The_texts_are_those_in_the_file_of_expected_output()
+    public void Problem_texts_match_the_golden_file()
     {
         string[] lines = [.. Codes.Select(static code => Examples[code]().Single()!).Concat(Variations).SelectMany(Describe)];
         if (File.ReadLines(Path.Combine(DotnetCommand.Root, "tests", "system", "Hosts", "Health", "problems.txt")).SequenceEqual(lines))
@@ -149,11 +149,11 @@ public sealed class CatalogueTests
 
     /// <summary>Wiping is safe only under conditions that do not fit on a status line, so only the guide may advise it.</summary>
     [Fact]
-    public void No_next_step_says_to_empty_a_folder() => Assert.All(Codes, static code =>
+    public void No_next_step_advises_wiping_a_data_directory() => Assert.All(Codes, static code =>
         Assert.DoesNotMatch("(?i)move everything|empty|wipe", Examples[code]().Single()!.NextStep));
 
     [Fact]
-    public void The_guide_says_to_empty_a_server_only_under_conditions()
+    public void The_guide_states_the_preconditions_wherever_it_advises_wiping_a_server()
     {
         Dictionary<string, string> conditions = new()
         {
@@ -171,7 +171,7 @@ public sealed class CatalogueTests
     }
 
     [Fact]
-    public void A_test_with_real_servers_names_each_code()
+    public void Problem_codes_are_covered_by_tests_with_real_servers()
     {
         var sources = string.Concat(
             from folder in (string[])["EndToEnd", "Hosts/Tcp"]

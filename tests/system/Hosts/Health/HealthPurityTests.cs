@@ -36,7 +36,7 @@ public sealed class HealthPurityTests
 
     [Theory]
     [InlineData("System.IO.File"), InlineData("System.Threading.Tasks.Task"), InlineData("System.DateTimeOffset::get_UtcNow")]
-    public void The_same_check_finds_what_the_collectors_use(string what)
+    public void The_purity_check_detects_files_tasks_and_clocks_in_the_collectors(string what)
     {
         using var assembly = new CompiledAssembly(typeof(Problem).Assembly.Location);
         Assert.Contains(what, ForbiddenIn(assembly, TypesIn(assembly, "admin")));

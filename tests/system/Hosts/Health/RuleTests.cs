@@ -14,7 +14,7 @@ public sealed class RuleTests
     [Theory]
     [InlineData(SocketError.TryAgain, "name-server-silent"), InlineData(SocketError.HostNotFound, "name-unknown")]
     [InlineData(SocketError.ConnectionRefused, "member-unreachable")]
-    public void The_error_of_the_last_attempt_decides_and_its_words_do_not(SocketError error, string code)
+    public void A_connect_failure_is_classified_by_its_socket_error_and_not_by_its_message(SocketError error, string code)
     {
         var failure = LinkFailure.Of(
             new("host2", 2888), new SocketException((int)error, "no name server responded"), wasEndedByPeer: false);
@@ -35,7 +35,7 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void Clients_that_just_fit_on_the_other_members_or_have_a_single_server_cause_no_note()
+    public void No_capacity_note_is_given_if_clients_fit_on_the_other_members_or_the_server_is_standalone()
     {
         Assert.Null(CapacityRules.CheckLossOfMember(Facts.WithLoads(new(70, 100), new(70, 100), new(60, 100))));
         Assert.Null(CapacityRules.CheckLossOfMember(Facts.WithLoads(new ClientLoad(70, 100))));
@@ -53,7 +53,7 @@ public sealed class RuleTests
 
     [Theory]
     [InlineData(false, "link-missing"), InlineData(true, "member-unreachable")]
-    public void A_member_that_keeps_up_with_the_leader_is_not_to_be_started(bool isBehind, string code) =>
+    public void A_disconnected_member_that_keeps_up_with_the_leader_is_reported_as_a_missing_link(bool isBehind, string code) =>
         Assert.Equal(code, MemberRules.Check(Facts.Absent with { IsBehind = isBehind }, Facts.Healthy with { Id = 3 })?.Code);
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void The_change_that_explains_a_problem_reaches_the_other_members()
+    public void A_problem_sent_to_other_members_keeps_the_keys_whose_change_permits_a_restart()
     {
         var report = HostReporter.Serialize(new(null, null, [HostRules.CheckShortage(ConnectionShortage.Connections)!]));
         var problem = Assert.Single(MemberRules.ReportedBy(2, HostReporter.Parse(report)!));
@@ -87,14 +87,14 @@ public sealed class RuleTests
     [InlineData(SettingIds.RequiredSchemes, "enforce.auth.enabled", false), InlineData(SettingIds.RequiredSchemes, "or", true)]
     [InlineData(SettingIds.MemberAuthority, "ssl.quorum.keyStore.location", false)]
     [InlineData(SettingIds.MemberAuthority, "certificates", true), InlineData("maxSessionTimeout", "tickTime", false)]
-    public void Only_a_key_of_a_setting_explains_that_members_differ_in_it(string id, string changing, bool holdsUpRestart)
+    public void A_settings_mismatch_blocks_a_restart_unless_its_key_is_being_changed(string id, string changing, bool holdsUpRestart)
     {
         var problem = Assert.Single(SettingRules.Differences(Facts.WithSettings(new() { [id] = "a" }, new() { [id] = "b" })));
         Assert.Equal(holdsUpRestart, RestartRules.ForbidsRestart(problem, changing));
     }
 
     [Fact]
-    public void Each_key_that_explains_a_difference_is_a_key_of_the_configuration()
+    public void Shared_settings_refer_only_to_existing_configuration_keys()
     {
         var options = new ServerOptions { Tls = new() { KeyStore = "key" }, Sasl = new() { JaasFile = "jaas" } };
         string[] ofCertificates = [SettingIds.MemberAuthority, SettingIds.ClientAuthority, "ssl.quorum.crl", "ssl.quorum.enabledProtocols"];
@@ -103,7 +103,7 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void A_caller_who_may_not_see_settings_gets_no_detail_and_no_code_that_tells_of_them()
+    public void Redacted_status_omits_details_and_problem_codes_that_reveal_settings()
     {
         var members = Facts.WithSettings(new() { ["skipACL"] = "yes" }, new() { ["skipACL"] = "no" });
         var status = Facts.WithSecond(Facts.Absent with { UnreachableReason = "host2:2888: Connection refused" });
@@ -116,7 +116,7 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void A_member_whose_line_is_being_changed_need_not_be_at_its_former_address()
+    public void An_unreachable_address_does_not_block_a_restart_while_its_server_line_is_being_changed()
     {
         MemberStatus moved = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
         var problem = MemberRules.Check(moved with { NotReachedBy = [1] }, new() { Id = 1, DataDir = "", Members = [moved] })!;
@@ -127,13 +127,13 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void The_advice_to_make_room_names_the_folder_of_the_journal_too() => Assert.Contains(
+    public void The_low_disk_space_problem_also_names_the_journal_directory() => Assert.Contains(
         EnsembleRules.Check(
             new() { Id = 1, DataDir = "/data", DataLogDir = "/journal", Members = [], FreeBytes = 0 }, joinObstacle: null, awaited: []),
         static problem => problem.Detail.Contains("/journal", StringComparison.Ordinal));
 
     [Fact]
-    public void Members_that_seem_well_are_not_enough_without_the_answer_of_a_leader()
+    public void Healthy_followers_without_a_reply_from_the_leader_are_reported_as_no_leader()
     {
         MemberStatus follower = new() { Id = 1, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
         ServerStatus status = new() { Id = 1, Leader = 2, DataDir = "", Members = [follower, follower with { Id = 2 }] };

@@ -38,7 +38,7 @@ public sealed class ConsoleDataTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Instances_are_counted_as_their_callers_read_them()
+    public async Task The_console_counts_service_instances_by_the_status_that_clients_see()
     {
         await _client.CreateAsync("/services/empty", cancellationToken: Cancel);
         await _client.CreateAsync("/services/orders/static", "10.0.0.7:80"u8.ToArray(), cancellationToken: Cancel);
@@ -62,7 +62,7 @@ public sealed class ConsoleDataTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_large_service_is_counted_in_full_and_hides_no_lock()
+    public async Task A_large_service_is_counted_in_full_and_does_not_crowd_locks_out_of_the_ephemerals_page()
     {
         await Many(6000, i => Ephemeral($"/services/orders/{i}", Ready));
         await Ephemeral("/lock/holder", "");
@@ -85,7 +85,7 @@ public sealed class ConsoleDataTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_log_has_the_address_of_each_session_and_repeats_it_for_a_writer_or_a_lost_client()
+    public async Task Every_connect_is_logged_but_a_disconnect_only_after_a_write_or_a_lost_connection()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var reader = await RawClient.Connect(_server.Port, 40_000, cancel);

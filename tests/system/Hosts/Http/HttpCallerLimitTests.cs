@@ -13,7 +13,7 @@ namespace Quorate.Tests.Hosts.Http;
 public sealed class HttpCallerLimitTests
 {
     [Fact]
-    public async Task The_port_reads_only_a_little_ahead_of_the_requests_that_it_answers()
+    public async Task The_request_buffer_of_an_HTTP_connection_is_bounded()
     {
         const int Sent = 1 << 20;
         var cancel = TestContext.Current.CancellationToken;
@@ -37,7 +37,7 @@ public sealed class HttpCallerLimitTests
     }
 
     [Fact]
-    public async Task No_page_is_made_for_the_waiting_requests_of_a_caller_that_has_gone()
+    public async Task Pipelined_requests_of_a_disconnected_client_are_not_processed()
     {
         var (cancel, pages, asked) = (TestContext.Current.CancellationToken, 0, new TaskCompletionSource());
         using var port = new HttpPort(new("127.0.0.1", 0, "port"), TimeSpan.FromMinutes(1), new(), Find, NullLogger.Instance);
@@ -63,7 +63,7 @@ public sealed class HttpCallerLimitTests
     }
 
     [Fact]
-    public async Task The_data_of_ephemerals_count_for_the_size_of_their_page()
+    public async Task Znode_data_counts_toward_the_size_limit_of_the_ephemerals_page()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -83,7 +83,7 @@ public sealed class HttpCallerLimitTests
     [Theory]
     [InlineData("/api/ephemerals"), InlineData("/api/sessions"), InlineData("/api/znode/"), InlineData("/commands/stats")]
     [InlineData("/api/services"), InlineData("/api/subtrees")]
-    public async Task One_large_page_waits_for_the_kernel_and_none_for_a_caller_that_has_gone(string path)
+    public async Task Requests_for_large_pages_queue_up_and_an_aborted_request_leaves_the_queue(string path)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();

@@ -97,7 +97,7 @@ public sealed class HttpPortsTests : IDisposable
     [Theory]
     [InlineData("/%1B")]
     [InlineData("/api/znode/%1B")]
-    public async Task A_text_that_curl_prints_has_no_control_characters(string path)
+    public async Task Control_characters_are_escaped_in_plain_text_responses(string path)
     {
         await using var server = await Start();
         Assert.Matches(@"/\\u001b[. ]", (await Get(server, 0, path)).Body);
@@ -131,7 +131,7 @@ public sealed class HttpPortsTests : IDisposable
     [InlineData("localhost:99", HttpStatusCode.OK)]
     [InlineData("[::1]:99", HttpStatusCode.OK)]
     [InlineData("proxy.example", HttpStatusCode.OK)]
-    public async Task A_port_for_this_machine_answers_only_to_local_host_names(string host, HttpStatusCode status)
+    public async Task A_loopback_port_accepts_only_local_or_configured_Host_headers(string host, HttpStatusCode status)
     {
         await using var server = await Start();
         using var request = new HttpRequestMessage(HttpMethod.Get, Url(server, 0, "/commands/ruok")) { Headers = { Host = host } };
@@ -143,7 +143,7 @@ public sealed class HttpPortsTests : IDisposable
     [InlineData("http://evil.example", HttpStatusCode.Forbidden)]
     [InlineData("http://localhost:98", HttpStatusCode.Forbidden)]
     [InlineData("http://localhost:99", HttpStatusCode.OK)]
-    public async Task Pages_from_elsewhere_get_no_answer(string origin, HttpStatusCode status)
+    public async Task Cross_origin_requests_are_forbidden(string origin, HttpStatusCode status)
     {
         await using var server = await Start();
         using var request = new HttpRequestMessage(HttpMethod.Get, Url(server, 0, "/api/znode/")) { Headers = { Host = "localhost:99" } };
@@ -182,7 +182,7 @@ public sealed class HttpPortsTests : IDisposable
 
     /// <summary>Advice to remove the address key would not do: without it, an HTTP port listens only on loopback.</summary>
     [Fact]
-    public void The_advice_for_a_foreign_address_names_the_one_that_stands_for_all() => Assert.EndsWith(
+    public void The_bind_error_for_a_non_local_address_suggests_the_wildcard_address() => Assert.EndsWith(
         "or to 0.0.0.0 to listen on all addresses.",
         Assert.Throws<StartRefusedException>(() => new ListenAddress("192.0.2.1", 0, "admin.serverPort").Bind(backlog: 1)).Message,
         StringComparison.Ordinal);
@@ -243,7 +243,7 @@ public sealed class HttpPortsTests : IDisposable
 
     [Theory]
     [InlineData("cons"), InlineData("dump"), InlineData("wchc")]
-    public async Task A_list_that_is_cut_says_so(string command)
+    public async Task A_truncated_list_is_marked_as_truncated(string command)
     {
         await using var server = await Start(static options => options with { Limits = options.Limits with { ListingLines = 1 } });
         using var first = await Prepare(server.Port);
@@ -291,7 +291,7 @@ public sealed class HttpPortsTests : IDisposable
     [InlineData("")]
     [InlineData("GET /livez HTTP/1.1\r\nHost: 127.")]
     [InlineData("GET /livez HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")]
-    public async Task At_the_limit_old_connections_give_way_to_a_probe(string sent)
+    public async Task At_the_connection_limit_old_connections_are_evicted_so_a_liveness_probe_succeeds(string sent)
     {
         var log = new LogLines();
         await using var server = await Start(static options => options with { Limits = options.Limits with { HttpConnections = 4 } }, log);

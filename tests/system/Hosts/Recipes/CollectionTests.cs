@@ -94,7 +94,7 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_client_that_stops_waiting_makes_room_for_the_next()
+    public async Task After_a_cancelled_dequeue_the_next_waiter_gets_the_item()
     {
         await using var client = await Connect();
         await using var other = await Connect();
@@ -172,7 +172,7 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_double_barrier_throws_if_it_may_not_begin_or_end_a_round()
+    public async Task A_double_barrier_throws_NoAuth_if_the_ACL_forbids_starting_or_ending_a_round()
     {
         await using var client = await Connect();
         await client.CreateAsync("/begin", acl: AclText.Parse(["world:anyone:cdr"]), cancellationToken: Cancel);

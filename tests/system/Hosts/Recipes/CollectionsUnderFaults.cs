@@ -68,7 +68,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task A_queue_returns_no_item_twice_and_loses_only_what_it_reports()
+    public async Task A_queue_returns_no_item_twice_and_loses_items_only_with_an_unknown_outcome()
     {
         const int Items = 60;
         using var ensemble = MemoryEnsemble.Start(members: 3);
@@ -196,7 +196,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task An_item_that_is_being_taken_during_a_cancellation_is_returned()
+    public async Task A_dequeue_cancelled_after_its_delete_was_sent_still_returns_the_item()
     {
         const int StatBytes = 68;
         using var given = new CancellationTokenSource();

@@ -58,7 +58,7 @@ public abstract class ServiceRegistryTests : TwoServers
     [Theory]
     [InlineData(ServiceLayout.Quorate)]
     [InlineData(ServiceLayout.Curator)]
-    public async Task Callers_see_updates_and_keep_no_instance_that_has_stopped_in_order(ServiceLayout layout)
+    public async Task Callers_see_updates_and_do_not_keep_a_cleanly_stopped_instance_as_a_suspect(ServiceLayout layout)
     {
         await using var callers = Connection();
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
@@ -168,7 +168,7 @@ public abstract class ServiceRegistryTests : TwoServers
     }
 
     [Fact]
-    public async Task An_instance_that_cannot_be_registered_is_refused_by_name()
+    public async Task An_invalid_name_a_relative_endpoint_and_a_missing_permission_are_rejected()
     {
         await using var connection = Connection();
         var registry = new ServiceRegistry(connection);

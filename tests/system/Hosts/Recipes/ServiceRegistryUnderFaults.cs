@@ -49,7 +49,7 @@ public class ServiceRegistryUnderFaults
     }
 
     [Fact]
-    public async Task A_callback_that_throws_ends_no_registration()
+    public async Task A_registration_survives_a_callback_that_throws()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         var reported = new ConcurrentQueue<string>();
@@ -103,7 +103,7 @@ public class ServiceRegistryUnderFaults
     }
 
     [Fact]
-    public async Task Failing_servers_end_no_registration()
+    public async Task A_registration_survives_server_failures()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var connection = new QuorateConnection(At(ensemble));
@@ -124,7 +124,7 @@ public class ServiceRegistryUnderFaults
     }
 
     [Fact]
-    public async Task A_suspended_or_isolated_server_is_abandoned_and_ends_no_registration()
+    public async Task A_registration_survives_a_paused_or_partitioned_server()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var connection = new QuorateConnection(At(ensemble) with { SessionTimeout = TimeSpan.FromSeconds(30) });

@@ -8,7 +8,7 @@ public sealed class ServiceViewTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_later_user_gets_the_list_the_names_and_the_ejections_without_a_server()
+    public async Task A_view_opened_during_an_outage_gets_the_cached_instances_names_and_ejections()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var connection = Connect(ensemble);
@@ -27,7 +27,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task Lists_that_a_server_refuses_to_update_stay_and_are_followed_again_later()
+    public async Task A_view_keeps_its_instances_while_an_ACL_denies_reads_and_resumes_afterwards()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var instances = Connect(ensemble);
@@ -89,7 +89,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task A_suspect_goes_after_its_time_without_any_call()
+    public async Task A_suspect_is_dropped_after_SuspectTimeout_even_without_calls()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var callers = Connect(ensemble);
@@ -202,7 +202,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task A_view_notices_other_data_under_old_zxids_when_the_ensemble_has_lost_its_history()
+    public async Task A_view_reloads_its_instances_when_a_wiped_cluster_reuses_zxids()
     {
         using var ensemble = MemoryEnsemble.Start();
         var wire = Wire(ensemble);

@@ -39,7 +39,7 @@ public sealed class SharedWatchTests : IAsyncLifetime
 
     [Theory]
     [InlineData("answered"), InlineData("in flight"), InlineData("after the removal")]
-    public async Task The_watch_of_the_application_still_fires(string moment)
+    public async Task An_applications_watch_still_fires_after_a_recipe_stops_watching_the_path(string moment)
     {
         var recipe = await Watch("/a");
         _ensemble.Members[0].Pause();
@@ -57,7 +57,7 @@ public sealed class SharedWatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_holder_still_learns_that_its_znode_is_deleted()
+    public async Task A_holder_still_sees_its_znode_deleted_after_a_recipe_stops_watching_it()
     {
         await using var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
         (await Watch(lease.HolderPath)).Dispose();

@@ -83,7 +83,7 @@ public class BootClockTests
     }
 
     [Fact]
-    public void A_slewed_wall_clock_is_no_suspension()
+    public void A_slewed_wall_clock_is_not_mistaken_for_a_suspension()
     {
         Assert.Equal(7 * Second, Clock.Read());
         for (var minute = 0; minute < 60; minute++)

@@ -12,7 +12,7 @@ public sealed class ClientBudgetTests
 
     [Slow]
     [Fact]
-    public void A_container_of_one_gibibyte_has_room_for_two_million_watches_on_a_million_paths()
+    public void A_1_GiB_container_holds_two_million_watches_on_a_million_paths()
     {
         var table = new WatchTable(hashKey: 1);
         for (var i = 0; i < 2_000_000; i++)
@@ -24,7 +24,7 @@ public sealed class ClientBudgetTests
     /// <summary>The numbers are those of the checklist (hosts/docs/operating/checklist.md#hardware).</summary>
     [Theory]
     [InlineData(256, 3500, 1600), InlineData(512, 8000, 3700), InlineData(1024, 17_000, 7900), InlineData(4096, 70_000, 33_000)]
-    public void A_container_has_room_for_the_connections_of_the_checklist(long megabytes, int plain, int withTls)
+    public void A_container_holds_as_many_connections_as_the_hardware_checklist_promises(long megabytes, int plain, int withTls)
     {
         var limit = SoloWorld.Serving(limits: MemoryBudgets.Apply(new(), megabytes * Megabyte / 4 * 3)).Server.ClientBudget!.Usage.Limit;
         Assert.InRange(Math.Max(plain * ClientMemory.PlainConnectionBytes, withTls * ClientMemory.TlsConnectionBytes), 0, limit);

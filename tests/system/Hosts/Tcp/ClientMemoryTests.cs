@@ -61,7 +61,7 @@ public sealed class ClientMemoryTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task Clients_that_do_not_read_make_room_for_a_client_that_reads()
+    public async Task Clients_that_do_not_read_are_evicted_for_a_client_that_reads()
     {
         await using var server = await Start(24 << 20, patience: TimeSpan.FromSeconds(8));
         using var other = await Other(server);
@@ -98,7 +98,7 @@ public sealed class ClientMemoryTests : IDisposable
 
     /// <summary>Each reply fits entirely into its socket's send buffer, so the server process itself buffers nothing.</summary>
     [Fact]
-    public async Task Replies_that_lie_in_sockets_count()
+    public async Task Unsent_replies_in_socket_buffers_count_toward_the_client_budget()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
         await using var server = await Start(2 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
@@ -113,7 +113,7 @@ public sealed class ClientMemoryTests : IDisposable
 
     /// <summary>The server stops reading from these clients. Its budget allows large receive buffers for only a few of them.</summary>
     [Fact]
-    public async Task Requests_that_lie_in_sockets_are_bounded()
+    public async Task Unread_requests_in_socket_buffers_are_bounded()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
         const int Budget = 8 << 20;

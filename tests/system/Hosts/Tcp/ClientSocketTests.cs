@@ -118,7 +118,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public async Task A_four_letter_word_is_an_input_of_its_own_and_is_answered_after_the_client_has_closed()
+    public async Task A_four_letter_word_is_a_separate_input_and_is_answered_after_a_half_close()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _client.Send("ruok"u8);
@@ -151,7 +151,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public void A_held_connection_is_not_read_until_it_is_released()
+    public void A_paused_connection_is_not_read_until_all_pause_reasons_are_cleared()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _socket.SetPaused(PauseReasons.Kernel, true);
@@ -211,7 +211,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public async Task A_broken_connection_is_released_when_the_kernel_knows_of_its_end()
+    public async Task A_reset_connection_is_released_only_after_the_kernel_closes_it()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _client.LingerState = new(true, 0);

@@ -55,7 +55,7 @@ public class ConnectionLimiterTests
     }
 
     [Fact]
-    public void A_lack_of_descriptors_is_a_problem()
+    public void Running_out_of_file_descriptors_is_recorded_as_a_shortage()
     {
         var limiter = new ConnectionLimiter(0, 1);
         Assert.Equal(ConnectionShortage.None, limiter.Shortage);

@@ -15,7 +15,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void A_link_to_a_volume_that_is_not_mounted_is_refused_without_the_advice_to_start_elsewhere()
+    public void A_symlink_to_an_unmounted_volume_is_rejected_with_advice_to_mount_it()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs links");
         using var folder = new TempFolder();
@@ -27,7 +27,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void A_second_server_is_refused_with_the_process_that_uses_the_folder()
+    public void A_second_server_is_rejected_with_the_pid_of_the_lock_holder()
     {
         using var folder = new TempFolder();
         using var first = new DataFolder(folder.Path, folder.Path);
@@ -54,7 +54,7 @@ public class DataFolderTests
 
     /// <summary>Replacing the directory mimics umount -l, after which the path also leads to an empty directory.</summary>
     [Fact]
-    public void No_file_is_created_in_a_folder_that_has_taken_the_place_of_the_locked_one()
+    public void Writes_fail_if_the_locked_data_directory_has_been_replaced()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux locks the folder itself");
         using var folder = new TempFolder();
@@ -99,7 +99,7 @@ public class DataFolderTests
 
     [Theory]
     [InlineData("volume", "volume/quorate"), InlineData("volume/data", "volume"), InlineData("volume", "volume/version-2")]
-    public async Task A_server_does_not_begin_empty_one_level_from_ZooKeepers_data(string ofZooKeeper, string dataDir)
+    public async Task A_server_does_not_start_empty_if_ZooKeeper_data_is_in_a_parent_or_child_directory(string ofZooKeeper, string dataDir)
     {
         using var folder = new TempFolder();
         Directory.CreateDirectory(folder[$"{ofZooKeeper}/version-2"]);
@@ -116,7 +116,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void ZooKeepers_data_nearby_stop_neither_an_import_nor_a_folder_with_data_nor_a_sibling()
+    public void Nearby_ZooKeeper_data_does_not_block_an_import_a_populated_directory_or_a_sibling()
     {
         using var folder = new TempFolder();
         Directory.CreateDirectory(folder["volume/version-2"]);

@@ -24,7 +24,7 @@ public sealed class DeletedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_deleted_file_is_shortened_and_closed()
+    public async Task A_deleted_file_is_truncated_in_steps_and_closed()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Other systems only close the file.");
         File.Delete(_folder["file"]);
@@ -49,7 +49,7 @@ public sealed class DeletedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_with_another_name_keeps_its_data()
+    public async Task A_file_with_another_hard_link_keeps_its_data()
     {
         FileSync.Copy(_folder["file"], _folder["link"], mayChange: false);
         await DeleteAndClose();

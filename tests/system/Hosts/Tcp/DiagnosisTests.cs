@@ -14,7 +14,7 @@ public sealed class DiagnosisTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact(Timeout = 120_000)]
-    public async Task A_single_server_that_got_server_lines_says_that_it_still_serves_alone()
+    public async Task A_standalone_server_restarted_with_server_lines_reports_that_it_is_still_standalone()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using (var single = await RunningServer.Start(_folder.Path, cancel))
@@ -28,7 +28,7 @@ public sealed class DiagnosisTests : IDisposable
     [Theory]
     [InlineData(null, "127.0.0.1", true), InlineData("host1", "localhost", true), InlineData("203.0.113.1", "::1", true)]
     [InlineData("127.0.0.1", "127.0.0.2", false), InlineData("127.0.0.1", null, false)]
-    public void Each_move_of_a_client_port_to_loopback_or_another_number_is_reported(string? now, string? next, bool isReported)
+    public void A_restart_that_would_change_a_client_port_or_bind_it_to_loopback_is_reported(string? now, string? next, bool isReported)
     {
         var (open, changed) = (new ListenAddress(now, 2181, "port"), new ListenAddress(next, 2181, "port"));
         Assert.Equal(isReported ? ["clientPortAddress", "secureClientPortAddress"] : [], KeysFor(changed));
@@ -45,10 +45,10 @@ public sealed class DiagnosisTests : IDisposable
     [Theory]
     [InlineData("superUser.2", "superUser"), InlineData("zookeeper.superUser.2", "superUser"), InlineData("zookeeper.skipACL", "skipACL")]
     [InlineData("QUORATE_CLOSED", "quorate.closed"), InlineData("QUORATE_SERVER_2", "server.2"), InlineData("unknown", "unknown")]
-    public void A_changing_key_may_be_spelled_as_in_the_configuration(string name, string key) => Assert.Equal(key, ZooConfig.KeyOf(name));
+    public void Other_spellings_of_a_key_map_to_its_canonical_name(string name, string key) => Assert.Equal(key, ZooConfig.KeyOf(name));
 
     [Fact]
-    public void The_name_of_each_key_stands_for_that_key() =>
+    public void Each_canonical_key_name_maps_to_itself() =>
         Assert.All(ConfigKeys.Honoured, static key => Assert.Equal(key.Name, ZooConfig.KeyOf(key.Name)));
 
     [Theory]
@@ -77,7 +77,7 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
-    public void A_name_that_does_not_resolve_is_not_blamed_on_the_server_line_alone()
+    public void The_error_for_an_unresolvable_listen_address_mentions_etc_hosts()
     {
         // A 64-character DNS label is invalid, so the lookup fails without querying a name server.
         var address = new ListenAddress($"{new string('a', 64)}.invalid", 0, "peer port") { Line = "server.3" };
@@ -86,7 +86,7 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
-    public void A_report_that_is_too_long_for_the_kernel_still_has_a_problem()
+    public void An_oversized_host_report_is_truncated_but_keeps_its_problem()
     {
         var problem = HostRules.PortUnavailable(new('x', 20_000));
         var report = HostReporter.Serialize(new(1, null, [problem], CannotWrite: true, Attempts: []));
@@ -95,7 +95,7 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
-    public void A_key_that_may_not_sign_is_named_as_the_reason()
+    public void The_error_for_a_certificate_without_digitalSignature_names_that_key_usage()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "expects the key types of OpenSSL");
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -130,7 +130,7 @@ public sealed class DiagnosisTests : IDisposable
     [InlineData("*:2181", false, false)]
     [InlineData("", false, false)]
     [InlineData("*:2182", true, false)]
-    public void A_member_that_listens_on_another_client_port_than_the_list_has_is_a_problem(string bound, bool isChanged, bool isProblem)
+    public void A_client_port_that_differs_from_the_member_list_is_a_problem(string bound, bool isChanged, bool isProblem)
     {
         _folder.Write("myid", "1");
         var options = new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""

@@ -40,7 +40,7 @@ public sealed class DiskFilesTests : IDisposable
 
     [Theory]
     [InlineData("log"), InlineData("log/set-aside")]
-    public void Files_set_aside_are_read_with_the_journal_that_was_set_aside(string named)
+    public void Reading_a_set_aside_directory_also_finds_the_set_aside_journal(string named)
     {
         foreach (var file in (DiskFile[])[Superblock, Journal])
         {
@@ -71,7 +71,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_file_is_set_aside_beside_its_own_folder_and_outlives_changes_of_the_original()
+    public void A_set_aside_copy_goes_into_a_subdirectory_and_survives_changes_to_the_original()
     {
         foreach (var file in (DiskFile[])[Journal, Superblock])
         {
@@ -91,7 +91,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_cannot_be_examined_is_neither_missing_nor_short()
+    public void A_dangling_symlink_or_a_directory_is_an_error_and_not_a_missing_or_short_file()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need a privilege.");
         File.WriteAllBytes(_folder["elsewhere"], new byte[5000]);
@@ -207,7 +207,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_journal_segment_is_reserved_without_becoming_longer()
+    public void Preallocating_a_journal_segment_does_not_change_its_length()
     {
         _files.Write(Journal, 0, ["abc"u8.ToArray()]);
         Assert.Equal(3, new FileInfo(_folder["log/journal-000000000000002a"]).Length);

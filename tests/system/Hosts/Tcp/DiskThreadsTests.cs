@@ -8,7 +8,7 @@ public class DiskThreadsTests
     [Theory]
     [InlineData(DiskFileKind.Snapshot, DiskFileKind.Journal), InlineData(DiskFileKind.Snapshot, DiskFileKind.TailMark)]
     [InlineData(DiskFileKind.Snapshot, DiskFileKind.Superblock), InlineData(DiskFileKind.Superblock, DiskFileKind.Journal)]
-    public void A_flush_passes_one_that_hangs(DiskFileKind hanging, DiskFileKind passing)
+    public void A_hanging_flush_does_not_block_the_flush_of_another_kind_of_file(DiskFileKind hanging, DiskFileKind passing)
     {
         var answers = new Mailbox<QueuedInput>(16, 1 << 20);
         var threads = new DiskThreads(new HangingDisk(passing), answers);

@@ -20,7 +20,7 @@ public sealed class EmbeddedServerTests
     });
 
     [Fact]
-    public async Task The_TLS_contexts_of_the_process_are_screened_only_on_request()
+    public async Task The_process_wide_certificate_chain_screen_is_installed_only_on_request()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && NativeLibrary.TryLoad("libssl.so.3", out _), "requires OpenSSL 3");
         await OwnProcess.Run(static async () =>
@@ -33,7 +33,7 @@ public sealed class EmbeddedServerTests
     }
 
     [Fact]
-    public async Task The_screen_also_protects_a_peer_port_with_a_secret()
+    public async Task The_certificate_chain_screen_is_also_installed_for_a_peer_port_with_a_secret()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && NativeLibrary.TryLoad("libssl.so.3", out _), "requires OpenSSL 3");
         await OwnProcess.Run(static async () =>

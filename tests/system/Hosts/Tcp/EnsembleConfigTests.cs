@@ -43,7 +43,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("quorate.founders=1", false)]
     [InlineData("quorate.founders=1,2,3,4", false)]
     [InlineData("", false)]
-    public void Wanted_members_start_an_ensemble_only_if_they_are_the_founders(string founders, bool mayFound)
+    public void Desired_members_may_bootstrap_a_cluster_only_if_they_match_quorate_founders(string founders, bool mayFound)
     {
         const string Common = "clientPort=2181\nquorate.autopilot=true\nquorate.peerSecret=members-of-the-same-test\n";
         var file = _folder.Write("members", Three + founders);
@@ -56,14 +56,14 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData(null), InlineData(""), InlineData(Three + "server.4=four:28"), InlineData(Three + "sever.4=four:2888:3888")]
     [InlineData(Three + "server.3=four:2888:3888"), InlineData(Three + "server.4=0.0.0.0:2888:3888")]
     [InlineData(Three + "server.4=127.0.0.1:2884:3883"), InlineData("server.1=one:2888:3888:observer")]
-    public void No_members_are_taken_from_a_file_that_is_missing_or_has_any_fault(string? text)
+    public void A_missing_or_invalid_members_file_is_rejected(string? text)
     {
         var file = text is null ? _folder["members"] : _folder.Write("members", text);
         Assert.Contains(file, Assert.Throws<StartRefusedException>(() => ZooConfig.ReadMembers(file)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Three_server_lines_and_myid_make_a_member_of_three()
+    public void Three_server_lines_and_myid_configure_a_member_of_a_three_member_cluster()
     {
         var options = Read(Three + "clientPort=2181\ntickTime=2000\ninitLimit=10\nsyncLimit=5\n", myid: "2\n");
         Assert.Equal(new ServerId(2), options.Settings.Id);
@@ -111,7 +111,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("[::]")]
     [InlineData("[0:0:0:0:0:0:0:0]")]
     [InlineData("[::ffff:0.0.0.0]")]
-    public void A_server_may_have_an_unspecified_address_for_itself_and_for_no_other(string host)
+    public void A_wildcard_address_is_allowed_only_in_the_servers_own_line(string host)
     {
         var lines = $"server.1=127.0.0.1:2881:3881;2181\nserver.2={host}:2882:3882;{host}:2182\nserver.3=127.0.0.1:2883:3883;2183\n";
         var options = Read(lines, "2");
@@ -129,7 +129,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("1", LogLevel.Information, "listens for members on all addresses", "", null)]
     [InlineData("2", LogLevel.Warning, "only members on the same machine can reach localhost, but server.2 is at two",
         "localhost:2888:3888", "two")]
-    public void A_loopback_address_among_others_means_the_server_itself(
+    public void Among_remote_members_localhost_is_a_wildcard_in_the_servers_own_line_and_a_warning_elsewhere(
         string myid, LogLevel level, string words, string listed, string? host)
     {
         var options = Read(Far.Replace("one", "localhost", StringComparison.Ordinal) + "clientPort=1\nquorate.peerInsecure=true\n", myid);
@@ -184,7 +184,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void The_remedy_for_a_missing_myid_begins_with_a_missing_folder() =>
+    public void The_error_for_a_missing_myid_advises_creating_the_directory_if_that_is_missing_too() =>
         Refuses("server.7=10.0.0.1:2888:3888\nstandaloneEnabled=false\ndataDir=/no/such/folder\n", null, "Otherwise create the directory");
 
     [Theory]
@@ -277,7 +277,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void Keys_of_TLS_between_members_are_those_of_ZooKeeper()
+    public void Peer_TLS_is_configured_with_ZooKeepers_ssl_quorum_keys()
     {
         var secret = _folder.Write("password", "p w\n");
         var options = Read(
@@ -311,7 +311,7 @@ public sealed class EnsembleConfigTests : IDisposable
         "quorate.heartbeat (1000 ms) is longer than a sixth of minSessionTimeout (4000 ms)")]
     [InlineData("quorate.leaderlessTimeout=900", "quorate.leaderlessTimeout (900 ms) is shorter than two election timeouts")]
     [InlineData("quorate.heartbeat=300", "quorate.electionTimeout (500 ms) is shorter than two heartbeats")]
-    public void Contradicting_times_are_refused(string lines, string words) =>
+    public void Inconsistent_heartbeat_and_timeout_settings_are_rejected(string lines, string words) =>
         Refuses("tickTime=2000\nclientPort=1\n" + lines, null, words);
 
     [Fact]
@@ -334,7 +334,7 @@ public sealed class EnsembleConfigTests : IDisposable
 
     [Theory]
     [InlineData(null), InlineData("2")]
-    public void A_key_can_give_the_id(string? myid)
+    public void The_server_id_can_be_set_with_quorate_myId(string? myid)
     {
         var options = Read(Three + "clientPort=2181\nquorate.myId=2\n", myid);
         Assert.Equal(new ServerId(2), options.Settings.Id);
@@ -343,7 +343,7 @@ public sealed class EnsembleConfigTests : IDisposable
 
     [Theory]
     [InlineData("2", "3", "myid contains 3"), InlineData("4", null, "there is no line server.4"), InlineData("0", null, "from 1 to 255")]
-    public void The_id_of_the_key_must_fit_the_lines_and_the_file(string id, string? myid, string words) =>
+    public void Quorate_myId_must_match_a_server_line_and_the_myid_file(string id, string? myid, string words) =>
         Refuses($"{Three}clientPort=2181\nquorate.myId={id}\n", myid, words);
 
     private string Refuses(string text, string? myid, string words)

@@ -20,7 +20,7 @@ public sealed class GreedyClientTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task A_client_that_does_not_read_is_held_and_gets_all_replies_when_it_reads()
+    public async Task A_client_that_does_not_read_is_throttled_and_gets_all_replies_when_it_reads()
     {
         const int Size = 200_000, Requests = 600;
         await using var server = await RunningServer.Start(_folder.Path, Cancel);

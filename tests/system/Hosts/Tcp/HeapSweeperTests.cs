@@ -11,7 +11,7 @@ public class HeapSweeperTests
     [InlineData(384)]
     [InlineData(1536)]
     [InlineData(24_000)]
-    public void A_full_tree_is_swept_before_the_runtime_compacts_at_nine_tenths_of_the_heap(long heapMiB)
+    public void With_a_full_tree_garbage_is_collected_before_the_runtime_compacts_at_90_percent_of_the_heap(long heapMiB)
     {
         var limits = MemoryBudgets.Apply(new(), heapMiB * MiB);
         var live = limits.StateBytes * 7 / 5 + limits.LogRingBytes;
@@ -19,6 +19,6 @@ public class HeapSweeperTests
     }
 
     [Fact]
-    public void A_heap_of_connections_gets_no_early_collection() =>
+    public void A_heap_of_mostly_small_objects_is_not_collected_early() =>
         Assert.InRange(HeapSweeper.Threshold(500 * MiB, smallObjectBytes: 400 * MiB), 2000 * MiB, long.MaxValue);
 }

@@ -13,7 +13,7 @@ public sealed class KernelMetersTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Figures_of_clients_are_published_within_two_seconds()
+    public async Task Znode_session_and_update_metrics_are_published()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(_folder.Path, cancel);

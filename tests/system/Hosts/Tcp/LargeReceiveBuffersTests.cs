@@ -43,7 +43,7 @@ public sealed class LargeReceiveBuffersTests : IDisposable
 
     [Theory]
     [InlineData(Ethernet, SystemBuffers.SmallReceiveBytes, SystemBuffers.SmallReceiveBytes), InlineData(Jumbo, 3 * Jumbo, 4 * Jumbo)]
-    public void A_buffer_that_was_taken_still_holds_several_segments(int segmentBytes, int least, int most)
+    public void A_shrunk_receive_buffer_still_holds_several_TCP_segments(int segmentBytes, int least, int most)
     {
         Connect(5, segmentBytes);
         Receive(4, Much, periods: 2);
@@ -74,7 +74,7 @@ public sealed class LargeReceiveBuffersTests : IDisposable
     }
 
     [Fact]
-    public void Clients_with_the_segments_of_loopback_keep_their_buffers_and_leave_a_quarter()
+    public void Loopback_clients_keep_their_large_buffers_but_get_at_most_three_quarters_of_them()
     {
         Connect(4, Loopback);
         Connect(2, Jumbo);

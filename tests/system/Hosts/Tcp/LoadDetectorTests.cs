@@ -11,7 +11,7 @@ public sealed class LoadDetectorTests
     [InlineData(1, 1, false)]
     [InlineData(1, 2, true)]
     [InlineData(2, 1, true)]
-    public void Only_requests_that_could_share_a_batch_are_load(uint clients, int requestsPerBatch, bool isHigh)
+    public void Only_requests_that_could_share_a_batch_count_toward_high_load(uint clients, int requestsPerBatch, bool isHigh)
     {
         Send(clients, requestsPerBatch);
         Assert.Equal(isHigh, _load.IsHigh);

@@ -30,7 +30,7 @@ public sealed class LoginMemoryTests : IDisposable
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public async Task A_stranger_that_begins_a_frame_longer_than_any_login_is_closed(bool hasSession)
+    public async Task An_unauthenticated_client_is_disconnected_if_its_frame_is_longer_than_any_login(bool hasSession)
     {
         await using var server = await Start();
         await Open(server, [.. hasSession ? Connect : [], .. LargeWrite[..50_000]]);
@@ -38,7 +38,7 @@ public sealed class LoginMemoryTests : IDisposable
     }
 
     [Fact]
-    public async Task The_largest_ticket_is_read_and_so_is_a_large_request_right_behind_the_login()
+    public async Task The_largest_SASL_token_and_a_large_request_pipelined_after_the_login_are_accepted()
     {
         await using var server = await Start();
         var client = await Open(server, [.. Connect, .. LargestTicket, .. Login, .. LargeWrite]);
@@ -52,7 +52,7 @@ public sealed class LoginMemoryTests : IDisposable
     /// not be evicted.
     /// </summary>
     [Fact]
-    public async Task Incomplete_logins_have_little_room_and_displace_only_each_other()
+    public async Task Incomplete_logins_have_a_small_budget_and_evict_only_each_other()
     {
         await using var server = await Start();
         var client = await Open(server, [.. Connect, .. Login, .. LargeWrite[..^1]]);

@@ -9,7 +9,7 @@ public class MailboxTests
     private readonly Item[] _taken = new Item[8];
 
     [Fact]
-    public async Task An_item_with_priority_passes_a_full_queue_and_waits_only_for_its_own_kind()
+    public async Task A_priority_item_bypasses_a_full_queue_and_waits_only_for_other_priority_items()
     {
         var box = new Mailbox<Item>(1, 100);
         box.PutAllUrgent([new(1, 100), new(2, 100)]);

@@ -48,18 +48,18 @@ public sealed class PackagedServerTests : IDisposable
     [InlineData(null, "QUORATE_dataDir=/own", "QUORATE_SERVER_1=localhost:2888:3888;127.0.0.1:2181")]
     [InlineData("dataDir=/own\nclientPort=2181\nclientPortAddress=127.0.0.1")]
     [InlineData("dataDir=/own\nserver.1=localhost:2888:3888;127.0.0.1:2181")]
-    public void The_defaults_of_the_image_lose_against_every_source(string? file, params string[] variables)
+    public void Environment_variables_and_zoo_cfg_override_the_image_defaults(string? file, params string[] variables)
     {
         var options = InImage(file, variables);
         Assert.Equal(("/own", "127.0.0.1:2181"), (options.DataDir, $"{options.Clients}"));
     }
 
     [Fact]
-    public void The_image_opens_no_plain_port_beside_one_with_TLS() => Assert.Null(
+    public void The_image_opens_no_plaintext_port_if_a_TLS_port_is_configured() => Assert.Null(
         InImage("secureClientPort=2281\nssl.keyStore.location=/keys\nssl.clientAuth=none").Clients);
 
     [Fact]
-    public void TLS_by_variables_takes_the_place_of_the_plain_port()
+    public void A_TLS_port_set_by_environment_variables_replaces_the_default_plaintext_port()
     {
         string[] tls = ["QUORATE_SECURE_CLIENT_PORT=2281", "QUORATE_SSL_KEY_STORE_LOCATION=/keys", "QUORATE_SSL_CLIENT_AUTH=none"];
         var options = InImage(null, tls);
@@ -71,7 +71,7 @@ public sealed class PackagedServerTests : IDisposable
     [InlineData("ZOO_DATA_DIR=/volume", "dataDir=/volume"), InlineData("ZOOKEEPER_DATA_DIR=/volume", "dataDir=/volume")]
     [InlineData("QUORATE_CONFIG=/conf/own.cfg", "without /conf/own.cfg")]
     [InlineData("QUORATE_SERVERS=server.1=a:2888:3888 server.2=b:2888:3888", "would run standalone")]
-    public void A_variable_without_effect_is_refused_unless_a_file_says_the_same(string variable, string words)
+    public void An_ignored_environment_variable_is_rejected_unless_zoo_cfg_has_the_same_setting(string variable, string words)
     {
         Assert.Contains(words, Assert.Throws<StartRefusedException>(() => InImage(null, variable)).Message, StringComparison.Ordinal);
         var file = "dataDir=/volume\nserver.1=localhost:2888:3888;2181\nserver.2=localhost:2889:3889;2182";
@@ -79,7 +79,7 @@ public sealed class PackagedServerTests : IDisposable
     }
 
     [Fact]
-    public void Two_variables_of_a_key_must_agree()
+    public void Two_environment_variables_for_the_same_key_must_agree()
     {
         Assert.Equal(7, InImage(null, "QUORATE_SNAP_COUNT=7", "QUORATE_snapCount=7").Settings.SnapshotEveryEntries);
         var refusal = Assert.Throws<StartRefusedException>(() => InImage(null, "QUORATE_PEER_SECRET=sesame", "QUORATE_peerSecret=other"));
@@ -92,7 +92,7 @@ public sealed class PackagedServerTests : IDisposable
     [Theory]
     [InlineData("QUORATE"), InlineData("QUORATE_CLIENT"), InlineData("QUORATE_SECURE_CLIENT"), InlineData("QUORATE_ADMIN_SERVER")]
     [InlineData("QUORATE_SERVER_1"), InlineData("ZOOKEEPER_SECURE_CLIENT")]
-    public void The_variables_of_a_Service_have_no_effect(string service)
+    public void Variables_that_Kubernetes_injects_for_a_Service_are_ignored(string service)
     {
         string[] links =
         [
@@ -109,7 +109,7 @@ public sealed class PackagedServerTests : IDisposable
     [InlineData("/data/quorate", null), InlineData("/my volume", null), InlineData("/tmp/volume/data", null)]
     [InlineData("/tmp", Refused), InlineData("/tmp/zookeeper", Refused), InlineData("/tmp/memory", Refused)]
     [InlineData("/datalog", Warned), InlineData("/tmpfiles", Warned), InlineData("/dev/shm/zookeeper", Warned)]
-    public void The_image_says_so_if_a_folder_ends_with_the_container(string folder, string? words)
+    public void The_image_rejects_or_warns_of_a_data_directory_that_is_not_on_a_volume(string folder, string? words)
     {
         string? warning = null;
         var image = new Package("/data/quorate", ["/tmp"]);
@@ -133,7 +133,7 @@ public sealed class PackagedServerTests : IDisposable
     [Theory]
     [InlineData("/srv/data", "add ReadWritePaths=/srv/data under")]
     [InlineData("/home/data", "add ProtectHome=read-only and ReadWritePaths=/home/data under")]
-    public void A_folder_that_the_unit_forbids_leads_to_its_settings(string folder, string advice) =>
+    public void The_error_for_a_directory_blocked_by_the_systemd_sandbox_names_the_settings_to_add(string folder, string advice) =>
         Assert.Contains(advice, ServiceSandbox.CheckMount(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class PackagedServerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_image_does_not_begin_empty_on_the_volume_of_another_image()
+    public async Task The_image_does_not_start_empty_on_a_volume_with_ZooKeeper_data()
     {
         Directory.CreateDirectory(_folder["zookeeper/version-2"]);
         _folder.Write("zookeeper/version-2/snapshot.0", "");
@@ -160,7 +160,7 @@ public sealed class PackagedServerTests : IDisposable
     [Theory]
     [InlineData("quorate", "own", true), InlineData("own", "quorate", true), InlineData("own", "quorate/", true)]
     [InlineData("quorate.old", "quorate", false), InlineData("member-1", "member-2", false)]
-    public void The_image_does_not_begin_empty_beside_its_former_folder(string former, string dataDir, bool isRefused)
+    public void The_image_does_not_start_empty_next_to_its_previous_data_directory(string former, string dataDir, bool isRefused)
     {
         Directory.CreateDirectory(_folder[former]);
         _folder.Write($"{former}/superblock", "");
@@ -170,12 +170,12 @@ public sealed class PackagedServerTests : IDisposable
     }
 
     [Fact]
-    public void A_file_system_that_has_become_read_only_is_no_fault_of_the_unit() =>
+    public void A_file_system_remounted_read_only_is_not_blamed_on_the_systemd_sandbox() =>
         Assert.Null(ServiceSandbox.CheckMount("/failed/data", Mount.Find("/failed/data", Mounts)));
 
     [Theory]
     [InlineData(null), InlineData("0.0.0.0")]
-    public async Task Clients_and_browsers_connect_over_both_families(string? host)
+    public async Task Clients_and_browsers_connect_over_IPv4_and_IPv6(string? host)
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6 && ListenAddress.IsLocal("::1"), "this machine has no IPv6");
         var config = new ZooConfig().AddOption("clientPort", $"{ReservedPorts.Take(1)}");
@@ -197,7 +197,7 @@ public sealed class PackagedServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_a_cleaner_has_taken_from_a_single_server_reaches_the_log_and_the_metric()
+    public async Task A_file_removed_from_a_running_standalone_server_is_reported_in_the_log_and_metrics()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "open files cannot be moved on every system");
         var log = new LogLines();

@@ -68,7 +68,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task Silent_callers_are_limited_in_number_and_keep_no_member_away()
+    public async Task Idle_handshakes_are_limited_and_do_not_keep_a_member_from_connecting()
     {
         var (one, two) = (End(1, limits: new() { PeerHandshakes = 4 }), End(2));
         one.Start();
@@ -152,7 +152,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task Other_programs_are_refused_with_a_log_line_and_disturb_no_link()
+    public async Task Connections_with_other_protocols_are_rejected_and_logged_without_affecting_links()
     {
         var (one, two) = await Pair();
         var random = new Random(5);
@@ -270,7 +270,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task A_caller_that_has_lost_its_end_of_a_link_gets_a_new_one_at_once()
+    public async Task A_member_that_redials_immediately_replaces_its_half_open_link()
     {
         var one = End(1);
         one.Start();
@@ -286,7 +286,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task A_silent_caller_is_disconnected_after_a_while()
+    public async Task A_connection_that_never_starts_the_handshake_is_closed()
     {
         var one = End(1);
         one.Start();

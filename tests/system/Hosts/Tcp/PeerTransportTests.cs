@@ -30,7 +30,7 @@ public sealed class PeerTransportTests : IDisposable
     }
 
     [Fact]
-    public async Task The_handshake_needs_no_round_and_the_link_gets_the_bytes_behind_it()
+    public async Task The_handshake_is_read_without_the_poller_and_later_bytes_arrive_through_it()
     {
         var (peer, _, transport) = await Connect();
         var receiving = transport.Receive(new byte[10]).AsTask();
@@ -45,7 +45,7 @@ public sealed class PeerTransportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_round_takes_many_buffers_of_a_member_but_not_all()
+    public async Task One_poll_round_reads_at_most_64_buffers_from_a_member()
     {
         var (peer, _, transport) = await Connect();
         transport.MoveToPoller();
@@ -63,7 +63,7 @@ public sealed class PeerTransportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_full_socket_is_filled_again_without_a_round_and_stays_out_of_other_epolls()
+    public async Task A_blocked_send_resumes_without_the_poller_and_leaves_the_socket_in_only_one_epoll_set()
     {
         var (peer, socket, transport) = await Connect();
         transport.MoveToPoller();
@@ -82,7 +82,7 @@ public sealed class PeerTransportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_close_ends_the_waits_of_a_link()
+    public async Task Closing_a_link_completes_its_pending_send_and_receive()
     {
         var (_, _, transport) = await Connect();
         transport.MoveToPoller();
@@ -118,7 +118,7 @@ public sealed class PeerTransportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_reset_of_a_link_has_its_reason()
+    public async Task A_reset_link_fails_its_receive_with_ConnectionReset()
     {
         var (peer, _, transport) = await Connect();
         transport.MoveToPoller();

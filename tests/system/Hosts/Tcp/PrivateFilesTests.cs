@@ -59,7 +59,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_folder_that_is_open_on_purpose_stays_open_and_its_files_are_private()
+    public void A_sticky_world_writable_directory_keeps_its_mode_but_its_files_are_made_private()
     {
         SetMode(_folder.Path, (UnixFileMode)0b1_111_111_111);
         SetMode(_folder.Write("superblock", ""), (UnixFileMode)0b110_100_100);
@@ -133,7 +133,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public void An_empty_data_folder_accepts_no_journal_of_another_server()
+    public void An_empty_data_directory_does_not_claim_another_servers_journal_directory()
     {
         new DataFolder(_folder["data"], _folder["logs"]).Dispose();
         _folder.Write("data/superblock", "");

@@ -97,7 +97,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_time_of_a_request_is_not_before_it_was_sent()
+    public async Task A_znodes_ctime_is_not_earlier_than_its_request_on_an_idle_server()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel);
         using var client = await RawClient.Connect(server.Port, 30_000, Cancel);
@@ -120,7 +120,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_port_in_use_is_named_with_the_way_to_change_it()
+    public async Task The_error_for_a_port_in_use_names_the_option_that_changes_it()
     {
         await using var server = await RunningServer.Start(_folder["one"], Cancel);
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(
@@ -175,7 +175,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_address_of_another_machine_in_the_own_line_points_to_myid()
+    public async Task A_non_local_address_in_the_servers_own_line_suggests_checking_myid()
     {
         _folder.Write("myid", "2");
         var config = new ZooConfig().AddFile(_folder.Write(
@@ -187,7 +187,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_corrupt_folder_is_refused_with_the_reason_of_the_kernel()
+    public async Task A_data_directory_without_its_superblock_is_rejected_with_the_reason()
     {
         await using (await RunningServer.Start(_folder.Path, Cancel))
         {

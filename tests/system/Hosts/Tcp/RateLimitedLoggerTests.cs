@@ -13,7 +13,7 @@ public sealed class RateLimitedLoggerTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public void Lines_about_sessions_are_limited_and_leave_room_for_warnings_and_writers()
+    public void Session_log_lines_are_rate_limited_without_suppressing_warnings_or_writer_disconnects()
     {
         var lines = new LogLines();
         var trace = new LoggerTrace(lines, new RateLimitedLogger(lines, linesMax: 1, TimeSpan.FromMinutes(1)), new(), audit: null);

@@ -33,7 +33,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_port_that_gets_another_name_is_not_closed_during_a_lookup()
+    public async Task A_listener_moving_to_a_new_host_name_stays_open_during_the_DNS_lookup()
     {
         var found = new List<IPAddress[]?>();
         var moved = new TaskCompletionSource();
@@ -111,7 +111,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Copies_on_the_same_machine_neither_take_nor_call_the_ports_of_the_originals()
+    public async Task A_cluster_copy_on_the_same_machine_neither_binds_nor_dials_the_original_ports()
     {
         await _members.StartThree();
         Assert.Equal(0, await _members.Change(_members.Clients[1], _members.Line(3)));
@@ -133,7 +133,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_status_warns_before_a_restart_with_lines_that_name_no_member()
+    public async Task The_status_warns_if_no_server_line_has_a_members_current_address()
     {
         await _members.StartThree();
         string[] moved = [.. Enumerable.Range(1, 3).Select(id => _members.Line(id, peers: ServerProcess.FreePort()))];
@@ -217,7 +217,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_same_port_can_be_opened_on_every_address()
+    public async Task A_reconfig_can_move_a_client_port_to_the_wildcard_address()
     {
         await _members.StartThree();
         var (peers, clients) = (_members.Peers, _members.Clients);

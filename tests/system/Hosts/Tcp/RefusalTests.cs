@@ -22,7 +22,7 @@ public sealed class RefusalTests : IDisposable
     [InlineData("160301020001", "it attempted TLS on a plaintext port")]
     [InlineData("0000000400000000", "its first frame is not a ConnectRequest")]
     [InlineData("0000000AFFFFFFFFFFFFFFFFFFFF", "its first frame is not a ConnectRequest")]
-    public async Task Invalid_first_bytes(string bytes, string why)
+    public async Task Invalid_first_bytes_close_the_connection_and_log_the_reason(string bytes, string why)
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel, log: _log);
         using var bad = await Dial(server.Port);
@@ -35,7 +35,7 @@ public sealed class RefusalTests : IDisposable
     [InlineData("0000000CFFFFFFFC0000006400000000", "malformed auth packet")]
     [InlineData("0000000C000000010000006680000000", "malformed SASL packet")]
     [InlineData("0000000C000000010000000400000001FFFFFFFE", "negative frame length (-2 bytes")]
-    public async Task Invalid_bytes_in_a_session(string bytes, string why)
+    public async Task Invalid_bytes_in_a_session_close_the_connection_and_log_the_reason(string bytes, string why)
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel, log: _log);
         using var bad = await Dial(server.Port);
@@ -45,7 +45,7 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public async Task A_silent_client()
+    public async Task A_client_that_requests_no_session_is_disconnected_at_the_handshake_timeout()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel, options => options with
         {
@@ -75,7 +75,7 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public async Task Too_many_connections_from_one_address()
+    public async Task A_connection_beyond_maxClientCnxns_is_closed_and_logged()
     {
         await using var server = await RunningServer.Start(
             _folder.Path, Cancel, options => options with { Limits = options.Limits with { ConnectionsPerAddress = 2 } }, _log);

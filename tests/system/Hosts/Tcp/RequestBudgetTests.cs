@@ -25,7 +25,7 @@ public sealed class RequestBudgetTests
     }
 
     [Fact]
-    public void A_connection_that_waits_for_the_server_keeps_its_memory()
+    public void A_connection_paused_by_the_server_is_not_evicted()
     {
         _budget.Protect(Waiting("paused", 60));
         Waiting("newest", 60);
@@ -40,7 +40,7 @@ public sealed class RequestBudgetTests
     }
 
     [Fact]
-    public void Any_sequence_evicts_the_same_connections_as_a_list_in_the_order_of_progress() =>
+    public void Evictions_match_a_least_recently_active_model() =>
         Gen.Select(Gen.Int[0, 5], Gen.Int[-20, 120]).Array[0, 60].Sample(static steps =>
         {
             var (budget, evicted, expected) = (new RequestBudget(max: 100), new List<int>(), new List<int>());

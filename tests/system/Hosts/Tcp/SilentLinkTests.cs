@@ -79,7 +79,7 @@ public sealed class SilentLinkTests : IDisposable
 
     [Theory]
     [InlineData(null, true), InlineData(null, false), InlineData(Secret, true), InlineData(Secret, false)]
-    public async Task A_narrow_link_stays_up_while_single_bytes_of_a_frame_or_TLS_record_arrive(string? secret, bool isPolled)
+    public async Task A_slow_link_stays_up_while_single_bytes_of_a_frame_or_TLS_record_arrive(string? secret, bool isPolled)
     {
         byte[] frameHead = [0, 16, 0, 0];
         byte[] recordHead = [23, 3, 3, 16, 0];

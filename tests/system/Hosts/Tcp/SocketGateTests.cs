@@ -18,7 +18,7 @@ public sealed class SocketGateTests
 
     [Theory(Timeout = 60_000)]
     [InlineData("connect", false), InlineData("connect ping", false), InlineData("connect ping close", true), InlineData("ruok", true)]
-    public async Task A_connection_that_has_ended_reaches_the_server_only_with_a_real_request(string messages, bool reachesServer)
+    public async Task A_half_closed_connection_is_dropped_if_it_sent_only_a_connect_or_pings(string messages, bool reachesServer)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux shows an end behind unread bytes");
         var cancel = TestContext.Current.CancellationToken;

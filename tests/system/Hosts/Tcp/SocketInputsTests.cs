@@ -12,7 +12,7 @@ public sealed class SocketInputsTests
     [InlineData(5000, 1, false, false)]
     [InlineData(100, SocketInputs.ImmediateReceivesMax, false, false)]
     [InlineData(100, SocketInputs.ImmediateReceivesMax, true, true)]
-    public async Task Only_small_inputs_of_a_connection_that_waits_at_times_run_inline(int bytes, int receives, bool waits, bool isInline)
+    public async Task Only_small_inputs_from_a_socket_that_is_not_flooding_run_inline(int bytes, int receives, bool waits, bool isInline)
     {
         var cancel = TestContext.Current.CancellationToken;
         var mailbox = new Mailbox<QueuedInput>(16, 1 << 20);
@@ -36,7 +36,7 @@ public sealed class SocketInputsTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task A_connection_in_the_backlog_runs_no_batch_under_the_lock_of_the_thread_that_accepts()
+    public async Task A_connection_from_the_listen_backlog_is_not_processed_under_the_accepting_threads_lock()
     {
         var cancel = TestContext.Current.CancellationToken;
         var mailbox = new Mailbox<QueuedInput>(16, 1 << 20);

@@ -81,7 +81,7 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void A_long_list_is_not_copied_if_it_is_the_first_reply_of_its_batch()
+    public void A_large_reply_is_sent_without_buffering_if_it_is_the_first_of_its_batch()
     {
         var budget = new OutputBudget(congestion: 1 << 20, each: 1 << 20, all: 1 << 20);
         var output = new SocketOutput(_transport, budget) { Drained = () => _drained++, Ended = () => _ended++ };
@@ -97,7 +97,7 @@ public sealed class SocketOutputTests : IDisposable
 
     [Theory]
     [InlineData(200_000), InlineData(40_000), InlineData(7), InlineData(0)]
-    public void Of_a_large_reply_only_what_the_socket_does_not_take_is_copied_and_counted(int room)
+    public void Only_the_unsent_part_of_a_large_reply_is_buffered(int room)
     {
         var budget = new OutputBudget(congestion: 1000, each: 1 << 20, all: 1 << 20);
         var output = new SocketOutput(_transport, budget) { Drained = () => _drained++, Ended = () => _ended++ };
@@ -116,7 +116,7 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void A_client_that_does_not_read_is_congested_and_reported_once_when_it_has_read()
+    public void Congestion_lasts_until_the_client_catches_up_and_Drained_fires_once()
     {
         _transport.Room = 0;
         for (var i = 0; i < 5; i++)
@@ -147,7 +147,7 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void At_the_limit_for_all_clients_only_the_longest_without_progress_is_evicted()
+    public void At_the_global_output_limit_only_the_client_stalled_the_longest_is_evicted()
     {
         var budget = new OutputBudget(congestion: 1000, each: 1 << 20, all: 300_000);
         var evicted = new List<(string Name, long Bytes)>();
@@ -188,7 +188,7 @@ public sealed class SocketOutputTests : IDisposable
 
     /// <summary>In each step, a client either gets a reply of a random size or reads its pending send.</summary>
     [Fact]
-    public void Any_sequence_evicts_the_same_clients_as_a_list_in_the_order_of_progress() =>
+    public void Output_evictions_match_a_least_recently_active_model() =>
         Gen.Select(Gen.Int[0, 4], Gen.Int[-40, 80]).Array[0, 60].Sample(static steps =>
         {
             const int each = 150, all = 300;
@@ -231,7 +231,7 @@ public sealed class SocketOutputTests : IDisposable
         });
 
     [Fact]
-    public void A_reply_that_many_clients_wait_for_counts_once_until_the_last_has_it_or_is_evicted() =>
+    public void A_reply_shared_by_many_clients_is_stored_once_and_freed_after_the_last_one() =>
         Gen.Select(Gen.Int[0, 200_000], Gen.Bool).Array[2, 6].Sample(static clients =>
         {
             const int length = 500_000, chunk = 1 << 16;

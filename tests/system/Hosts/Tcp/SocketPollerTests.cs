@@ -45,7 +45,7 @@ public sealed class SocketPollerTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task An_input_of_another_thread_ends_each_wait()
+    public async Task An_input_from_another_thread_wakes_the_poller_every_time()
     {
         var cancel = TestContext.Current.CancellationToken;
         var mailbox = new Mailbox<QueuedInput>(16, 1 << 20, _poller);
@@ -74,7 +74,7 @@ public sealed class SocketPollerTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task A_paused_socket_is_not_polled_and_can_be_read_after_the_end_of_the_poller()
+    public async Task A_paused_socket_is_not_polled_and_can_still_be_read_after_the_poller_stops()
     {
         var (_, transport) = ConnectAndSend(30);
         var receiving = transport.Receive(new byte[10]);
@@ -85,7 +85,7 @@ public sealed class SocketPollerTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task A_receive_that_is_pending_when_the_server_ends_sees_the_end_of_its_connection()
+    public async Task A_receive_that_is_pending_at_shutdown_completes_when_the_client_disconnects()
     {
         var (client, transport) = ConnectAndSend(0);
         var receiving = transport.Receive(new byte[10]).AsTask();

@@ -31,7 +31,7 @@ public sealed class StartWithoutLineTests : IDisposable
 
     [Theory]
     [InlineData("3"), InlineData(null)]
-    public void The_folder_gives_the_id_and_the_addresses_but_no_right_to_found_an_ensemble(string? myid)
+    public void The_id_and_addresses_come_from_the_data_directory_and_bootstrapping_is_disabled(string? myid)
     {
         var options = Read(Others, myid, "quorate.founders=1,2,3");
         Assert.Equal((new ServerId(3), false), (options.Settings.Id, options.Settings.MayFoundEnsemble));
@@ -41,7 +41,7 @@ public sealed class StartWithoutLineTests : IDisposable
     }
 
     [Fact]
-    public void The_newest_addresses_count_and_a_line_in_the_file_wins()
+    public void The_latest_stored_address_is_used_unless_the_members_file_has_a_line()
     {
         Reconfig("server.3=moved:2999:3888;2182", leaving: null);
         Assert.Equal("moved", Read(Others, "3").Peers!.Listen.Host);
@@ -49,14 +49,14 @@ public sealed class StartWithoutLineTests : IDisposable
     }
 
     [Fact]
-    public void The_key_for_the_client_port_wins_and_keeps_the_host()
+    public void The_clientPort_key_overrides_the_stored_port_but_not_the_stored_host()
     {
         var clients = Read(Others, "3", "clientPort=2199").Clients!;
         Assert.Equal(("127.0.0.1", 2199), (clients.Host, clients.Port));
     }
 
     [Fact]
-    public void A_line_with_the_host_name_wins_without_myid() =>
+    public void Without_myid_a_server_line_matching_the_host_name_overrides_the_stored_id() =>
         Assert.Equal(new ServerId(4), Read($"{Others}server.4={Dns.GetHostName()}.pods:2888:3888;2181", myid: null).Settings.Id);
 
     [Theory]

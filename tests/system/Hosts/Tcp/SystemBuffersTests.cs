@@ -8,7 +8,7 @@ namespace Quorate.Tests.Hosts.Tcp;
 public sealed class SystemBuffersTests
 {
     [Fact]
-    public void A_stalled_socket_takes_little_of_a_large_reply_and_tells_what_it_holds()
+    public void A_stalled_socket_buffers_little_of_a_large_reply_and_its_send_queue_is_measured()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { SendBufferSize = 256 << 10 };

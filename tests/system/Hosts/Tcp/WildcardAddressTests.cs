@@ -44,7 +44,7 @@ public sealed class WildcardAddressTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_reconfig_with_an_address_that_no_other_member_can_use_is_refused_with_the_line_to_write()
+    public async Task A_reconfig_with_a_wildcard_peer_address_is_rejected_with_a_remedy()
     {
         await _members.StartThree();
         Assert.Equal(-8, await _members.Change(_members.Clients[2], _members.Line(4, host: "0.0.0.0")));

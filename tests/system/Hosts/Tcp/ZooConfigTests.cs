@@ -226,7 +226,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void The_table_above_has_every_honoured_key()
+    public void Every_supported_key_has_a_test_case()
     {
         string[] elsewhere = ["enforce.auth.enabled", "enforce.auth.schemes", "sessionRequireClientSASLAuth", "sasl.serverconfig",
             "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal", "ssl.keyStore.passwordPath",
@@ -275,7 +275,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void Limits_on_memory_depend_on_the_memory_by_default()
+    public void Default_memory_limits_scale_with_the_available_memory()
     {
         const long Memory = 256 << 20;
         var (limits, most) = (MemoryBudgets.Apply(new(), Memory), new Limits());
@@ -286,7 +286,7 @@ public class ZooConfigTests
 
     [Theory]
     [MemberData(nameof(Ignored))]
-    public void A_key_without_effect_is_named_with_one_line_that_says_why(string key, string value)
+    public void An_ignored_key_is_logged_once_with_the_reason(string key, string value)
     {
         using var folder = new TempFolder();
         var path = folder.Write("zoo.cfg", Least + $"{key}={value}\n");
@@ -331,7 +331,7 @@ public class ZooConfigTests
 
     [Theory]
     [InlineData("utf-8"), InlineData("iso-8859-1"), InlineData("utf-16")]
-    public void A_file_may_have_the_encoding_of_ZooKeeper(string encoding)
+    public void A_zoo_cfg_may_be_encoded_in_UTF8_Latin_1_or_UTF16(string encoding)
     {
         using var folder = new TempFolder();
         File.WriteAllText(folder["zoo.cfg"], Least + "superUser=jürg", System.Text.Encoding.GetEncoding(encoding));
@@ -499,7 +499,7 @@ public class ZooConfigTests
     [Theory]
     [InlineData("ssl.enabledProtocols"), InlineData("4lw:commands:whitelist"), InlineData("superUser", false)]
     [InlineData("server", false), InlineData("authProvider", false)]
-    public void An_array_is_refused_unless_its_key_takes_a_number(string key, bool isRefused = true)
+    public void A_configuration_array_is_rejected_except_for_numbered_keys(string key, bool isRefused = true)
     {
         var section = new ConfigurationBuilder().AddInMemoryCollection([new($"Quorate:{key}:0", "a")]).Build().GetSection("Quorate");
         Assert.Equal(isRefused ? $"Quorate:{key} is an array. Use a single comma-separated string." : null,
@@ -517,7 +517,7 @@ public class ZooConfigTests
 
     /// <summary>QUORATE_SERVER tells client commands where to connect. A server must not reject it as a malformed server line.</summary>
     [Fact]
-    public void Variables_of_the_command_are_not_keys()
+    public void CLI_environment_variables_are_not_read_as_server_settings()
     {
         var environment = new Hashtable
         {
@@ -529,7 +529,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void An_invalid_variable_is_named()
+    public void The_error_for_an_invalid_environment_variable_names_the_variable()
     {
         var environment = new Hashtable { ["QUORATE_TICK_TIME"] = "abc" };
         var refusal = Assert.Throws<StartRefusedException>(() => new ZooConfig().AddEnvironment(environment).Build());

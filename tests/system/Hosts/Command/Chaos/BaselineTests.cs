@@ -25,10 +25,10 @@ public sealed class BaselineTests
     }
 
     [Theory, InlineData(""), InlineData("silence"), InlineData("outage 1"), InlineData("restart 0"), InlineData("lost-reply 1")]
-    public void Other_texts_are_no_plans(string text) => Assert.Null(Plan.Parse(text));
+    public void A_malformed_plan_is_not_parsed(string text) => Assert.Null(Plan.Parse(text));
 
     [Fact]
-    public void What_lasts_is_expected_in_each_stage()
+    public void Ephemerals_and_watches_that_persist_through_a_stage_are_expected()
     {
         var baseline = new Baseline([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]);
         Assert.Equal(["2 ephemerals in /members", "1 instance watching /setting"], Expected(baseline, 1, 2));
@@ -36,11 +36,11 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void Another_survivor_need_not_have_what_it_never_had() => Assert.Equal(
+    public void A_survivor_is_not_expected_to_have_a_watch_that_only_another_instance_had() => Assert.Equal(
         ["1 ephemeral in /members"], Expected(new([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]), 1));
 
     [Fact]
-    public void A_random_name_is_neither_expected_nor_a_place_for_a_fault()
+    public void A_path_that_differs_between_runs_is_neither_expected_nor_targeted_by_a_fault()
     {
         var baseline = new Baseline([WithName("red"), WithName("green")]);
         Assert.Empty(Expected(baseline, 1, 2));
@@ -67,7 +67,7 @@ public sealed class BaselineTests
         Assert.Empty(Expected(new([Record(Started(), [], [], (2, new(WatcherType.Data, "/q/n-0000000001")))]), 1, 2));
 
     [Fact]
-    public void A_queue_moves_only_if_nothing_stays_in_it()
+    public void A_queue_counts_as_moving_only_if_no_ephemeral_stays_in_it()
     {
         var run = Started().Create(2, "/members/c").Create(2, "/members/d");
         Assert.Equal(["/members"], new Baseline([Record(run, [], [])]).Expect([1, 2]).MovingQueues);
@@ -75,7 +75,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void Ephemerals_that_come_and_do_not_go_are_no_moving_queue()
+    public void Ephemerals_that_only_accumulate_do_not_count_as_a_moving_queue()
     {
         var run = Started().Create(1, OfFirst.Path).Create(2, OfSecond.Path);
         Assert.Empty(RecordSamples(run, [], [OfFirst, OfSecond], [OfSecond]).MovingQueues(0));
@@ -94,7 +94,7 @@ public sealed class BaselineTests
         Assert.True(RecordSamples(Started(), [], [], [OfSecond]).MayHaveStartedLate());
 
     [Fact]
-    public void A_successor_has_not_started_late() =>
+    public void An_instance_that_takes_over_does_not_count_as_a_late_start() =>
         Assert.False(RecordSamples(Started(), [OfFirst], [OfFirst], [OfSecond]).MayHaveStartedLate());
 
     [Fact]
@@ -116,7 +116,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_lock_that_is_held_for_long_at_the_start_may_be_held_as_long_again()
+    public void A_long_lock_hold_during_startup_counts_toward_the_longest_cycle()
     {
         var run = Started().Create(1, "/init/a").Wait(20).Delete(1, "/init/a");
         Assert.Equal(20, new Baseline([new(run.Events, [Stage(run, turns: 0)])]).LongestCycle.Seconds);
@@ -131,7 +131,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_data_watch_gets_a_rewrite() =>
+    public void A_program_with_a_data_watch_gets_the_rewrite_plan() =>
         Assert.Contains(Plan.Parse("rewrite")!, new Baseline([Record(Started(), [], [], (2, Setting))]).Plans);
 
     [Fact]

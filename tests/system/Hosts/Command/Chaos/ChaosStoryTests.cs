@@ -6,7 +6,7 @@ namespace Quorate.Tests.Hosts.Command;
 public sealed class ChaosStoryTests
 {
     [Fact]
-    public void A_story_has_what_led_to_the_fault_and_what_was_new_after_it()
+    public void A_story_shows_the_events_around_the_fault_without_repetitions()
     {
         var run = new Timeline().Start(1).Create(1, "/q/0123456789abcdef0123456789abcdef-1").Act(1, 1, 1)
             .Add(1, new RunEvent.FaultBegan(FaultType.Silence)).Act(1, 1, 1, 2, 2, 1);

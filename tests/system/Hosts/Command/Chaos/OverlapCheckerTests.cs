@@ -13,39 +13,39 @@ public sealed class OverlapCheckerTests
         "Instance 1 kept acting after instance 2 took over.", Check(_run.Act(1).Disconnect(1).Act(2, 1))?.Detail);
 
     [Fact]
-    public void A_takeover_is_no_overlap() => Assert.Null(Check(_run.Act(1, 1).Disconnect(1).Act(2, 2)));
+    public void A_clean_takeover_is_not_an_overlap() => Assert.Null(Check(_run.Act(1, 1).Disconnect(1).Act(2, 2)));
 
     [Fact]
     public void A_stale_holder_is_found_although_its_successor_has_released_the_lock() =>
         Assert.NotNull(Check(_run.Act(1).Disconnect(1).Act(2).Delete(2, "/q/b").Act(1)));
 
     [Fact]
-    public void A_leader_that_has_queued_again_but_goes_on_is_found() => Assert.NotNull(Check(_run.Create(1, "/q/c").Act(1, 2, 1)));
+    public void A_leader_that_keeps_acting_after_requeuing_is_found() => Assert.NotNull(Check(_run.Create(1, "/q/c").Act(1, 2, 1)));
 
     [Fact]
-    public void A_refused_create_and_other_writes_are_no_claims() => Assert.NotNull(Check(
+    public void A_rejected_create_or_a_setData_does_not_count_as_reacquiring_the_lock() => Assert.NotNull(Check(
         _run.Act(1, 2).Create(1, "/q/b", new(ErrorCode.NodeExists, [])).Call(1, Timeline.RequestOf(OpCode.SetData, "/progress")).Act(1)));
 
     [Fact]
-    public void A_create_without_a_reply_is_a_claim() =>
+    public void A_create_with_an_unknown_outcome_may_have_reacquired_the_lock() =>
         Assert.Null(Check(_run.Act(1).Disconnect(1).Act(2).Create(1, "/q/c", Reply.Unknown).Act(1)));
 
     [Fact]
-    public void A_new_process_has_not_acted_yet() => Assert.Null(Check(_run.Act(1, 2).Start(1).Act(1)));
+    public void A_restarted_instance_is_not_mistaken_for_a_stale_leader() => Assert.Null(Check(_run.Act(1, 2).Start(1).Act(1)));
 
     [Fact]
-    public void A_program_without_ephemerals_claims_by_any_write() => Assert.Null(Check(
+    public void In_a_program_without_ephemerals_any_write_may_have_reacquired_the_lock() => Assert.Null(Check(
         new Timeline().Start(1).Start(2).Act(1, 2).Call(1, Timeline.RequestOf(OpCode.SetData, "/lease")).Act(1)));
 
     [Fact]
-    public void Lines_whose_order_is_unknown_prove_nothing()
+    public void Output_lines_whose_order_is_unknown_are_not_an_overlap()
     {
         var lastRead = _run.Act(1).Now;
         Assert.Null(Check(_run.Act(2).Add(1, new RunEvent.Acted(lastRead, "work"))));
     }
 
     [Fact]
-    public void Instances_that_both_print_between_any_two_reads_are_found()
+    public void An_overlap_is_found_when_both_instances_print_in_every_polling_interval()
     {
         var lastRead = _run.Now;
         for (var round = 0; round < 10; round++)
@@ -68,7 +68,7 @@ public sealed class OverlapCheckerTests
     public void Work_while_waiting_for_the_lock_is_found() => Assert.NotNull(Check(SecondHoldsLock().Create(1, Turn(3)).Act(1)));
 
     [Fact]
-    public void A_line_that_comes_just_after_its_turn_is_no_overlap() =>
+    public void An_output_line_just_after_the_lock_release_is_not_an_overlap() =>
         Assert.Null(Check(SecondHoldsLock().Create(1, Turn(3)).Delete(2, Turn(2)).Create(2, Turn(4)).Delete(1, Turn(3)).Act(1)));
 
     [Fact]

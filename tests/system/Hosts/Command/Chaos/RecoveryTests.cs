@@ -24,7 +24,7 @@ public sealed class RecoveryTests
     public void A_missing_ephemeral_is_found() => Assert.Equal([FindingKind.EphemeralMissing], Judge(Election, static _ => [Second]));
 
     [Fact]
-    public void An_ephemeral_without_a_connection_has_not_come_back() =>
+    public void An_ephemeral_of_a_disconnected_session_counts_as_missing() =>
         Assert.Equal([FindingKind.EphemeralMissing], Judge(Election, static _ => [First with { IsConnected = false }, Second]));
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed class RecoveryTests
         Assert.Empty(Judge(Election, static second => (int)(second * 2) % 2 == 0 ? [First, Second] : [Second]));
 
     [Fact]
-    public void An_owner_that_waits_behind_itself_is_found() =>
+    public void An_instance_queued_behind_its_own_znode_is_reported_as_an_orphan() =>
         Assert.Equal([FindingKind.Orphan], Judge(Election, static _ => [First, Second, Again]));
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class RecoveryTests
     }
 
     [Theory, InlineData(0.3), InlineData(5)]
-    public void A_queue_must_be_entered_again(double gap)
+    public void A_recurring_queue_that_nobody_enters_after_the_fault_is_a_finding(double gap)
     {
         var expected = BusyLock with { RecurringQueues = new Dictionary<string, TimeSpan> { ["/q"] = TimeSpan.FromSeconds(gap) } };
         Assert.Empty(Judge(expected, static _ => [], lastEntryAt: second => second - second % gap));

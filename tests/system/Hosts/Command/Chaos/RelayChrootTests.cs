@@ -15,7 +15,7 @@ public sealed class RelayChrootTests
         [.. Enum.GetValues<OpCode>().Where(static op => Operations.Of(op).Kind is not (OperationKind.None or OperationKind.Membership))];
 
     [Theory, MemberData(nameof(Requests))]
-    public void Each_request_enters_the_subtree(OpCode op) =>
+    public void The_chroot_is_added_to_the_paths_of_each_request(OpCode op) =>
         Assert.Equal(Record(Header(op), op, Root).ToArray(), _chroot.Enter(Record(Header(op), op, "").ToArray()).Frame);
 
     [Theory]
@@ -26,11 +26,11 @@ public sealed class RelayChrootTests
         _chroot.Enter(Header(OpCode.Create).Text(path).Null().Acl().Int(flags).ToArray()).Frame);
 
     [Theory, InlineData(OpCode.Reconfig), InlineData((OpCode)108), InlineData(OpCode.Multi)]
-    public void What_could_leave_the_subtree_is_refused(OpCode op) =>
+    public void Requests_that_could_escape_the_chroot_are_rejected(OpCode op) =>
         Assert.Throws<InvalidDataException>(() => _chroot.Enter(Header(op).Text("/a").ToArray()));
 
     [Fact]
-    public void Ephemerals_and_watches_are_seen()
+    public void The_relay_detects_ephemeral_creates_and_watches_in_requests()
     {
         Assert.True(Read(OpCode.Multi).CreatesEphemeral);
         Assert.False(Read(OpCode.CreateTtl).CreatesEphemeral);
@@ -46,7 +46,7 @@ public sealed class RelayChrootTests
     }
 
     [Theory, MemberData(nameof(Requests))]
-    public void Each_reply_leaves_the_subtree(OpCode op) =>
+    public void The_chroot_is_stripped_from_the_paths_of_each_reply(OpCode op) =>
         Assert.Equal(ReplyTo(op, "").ToArray(), _chroot.Leave(ReplyTo(op, Root).ToArray(), op).Frame);
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class RelayChrootTests
     }
 
     [Theory, InlineData(Root, "/"), InlineData($"{Root}/a", "/a")]
-    public void A_notification_leaves_the_subtree(string path, string moved)
+    public void The_chroot_is_stripped_from_the_path_of_a_notification(string path, string moved)
     {
         var left = _chroot.LeaveNotification(Success().Int(4).Int(3).Text(path).ToArray());
         Assert.Equal(Success().Int(4).Int(3).Text(moved).ToArray(), left.Frame);

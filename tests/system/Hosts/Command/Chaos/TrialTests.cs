@@ -14,10 +14,10 @@ public sealed class TrialTests
     [InlineData("ff", "Failed"), InlineData("fpdpf", "Failed")]
     [InlineData("f", "Open"), InlineData("fx", "Open"), InlineData("fp", "Open"), InlineData("d", "Open")]
     [InlineData("fppp", "Undecided"), InlineData("dddd", "Undecided"), InlineData("xxxx", "Undecided"), InlineData("mm", "Skipped")]
-    public void Runs_add_up(string runs, string outcome) => Assert.Equal(outcome, $"{TrialOf(runs).Outcome}");
+    public void Run_results_decide_the_trial_outcome(string runs, string outcome) => Assert.Equal(outcome, $"{TrialOf(runs).Outcome}");
 
     [Fact]
-    public void A_kind_that_another_plan_has_confirmed_needs_no_repeat() =>
+    public void A_finding_that_another_plan_has_confirmed_needs_no_second_run() =>
         Assert.Equal(TrialOutcome.Failed, TrialOf("f", FindingKind.Orphan).Outcome);
 
     [Fact]

@@ -51,7 +51,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task A_password_in_the_place_of_the_scheme_is_not_logged()
+    public async Task A_password_passed_as_the_auth_scheme_is_not_logged()
     {
         await using var server = await Start();
         await using var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel);
@@ -60,7 +60,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Writes_that_are_refused_without_an_entry_have_a_line()
+    public async Task Writes_rejected_before_reaching_the_Raft_log_are_audited()
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -75,7 +75,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task The_line_of_a_stranger_in_a_closed_ensemble_has_the_path()
+    public async Task An_unauthenticated_request_in_a_closed_cluster_is_audited_with_its_path()
     {
         await using var server = await RunningServer.Start(_folder["data"], Cancel, static options => options with
         {
@@ -89,7 +89,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task A_login_for_another_ensemble_or_with_SASL_that_is_not_configured_has_a_line()
+    public async Task A_login_for_another_cluster_or_with_unconfigured_SASL_is_audited()
     {
         await using var server = await RunningServer.Start(_folder["data"], Cancel, static options => options with
         {
@@ -108,7 +108,7 @@ public sealed class AuditLogTests : IDisposable
 
     [Theory]
     [InlineData("bob", "bob", false), InlineData("x,super", "x%2Csuper", false), InlineData("super", "super", true)]
-    public async Task A_wrong_SASL_password_has_a_line_with_the_unverified_user(string user, string shown, bool isServed)
+    public async Task A_wrong_SASL_password_is_audited_with_the_user_marked_as_unverified(string user, string shown, bool isServed)
     {
         var jaas = _folder.Write("jaas", """Server { Digest required user_bob="pw" user_super="secret"; };""");
         await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with
@@ -147,7 +147,7 @@ public sealed class AuditLogTests : IDisposable
     /// Writing to a memory-mapped file blocks while the disk stalls, as during fsfreeze, and can freeze the whole process.
     /// </summary>
     [Fact]
-    public async Task The_position_of_the_log_is_in_no_mapped_file()
+    public async Task The_audit_log_position_is_not_kept_in_a_memory_mapped_file()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
         await using var server = await Start();
@@ -166,7 +166,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Writes_of_clients_that_hang_up_at_once_have_one_line_with_their_address()
+    public async Task A_write_is_audited_once_with_its_address_even_if_the_client_disconnects_immediately()
     {
         await using var server = await Start();
         using var owner = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -189,7 +189,7 @@ public sealed class AuditLogTests : IDisposable
     [InlineData("x,super:y", "unverified:x%2Csuper")]
     [InlineData("x%2Csuper:y", "unverified:x%252Csuper")]
     [InlineData("super:secret", "digest:super,super")]
-    public async Task A_name_cannot_be_taken_for_another(string credential, string user)
+    public async Task A_client_cannot_impersonate_another_user_in_the_audit_log(string credential, string user)
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -199,7 +199,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Made_up_names_do_not_hide_the_one_that_a_client_adds()
+    public async Task Many_unverified_names_hide_neither_the_verified_user_nor_the_newest_name()
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -214,7 +214,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Many_verified_names_make_a_short_line_that_keeps_the_super_user()
+    public async Task A_long_list_of_verified_users_is_truncated_but_keeps_the_super_user()
     {
         string[] users = [.. Enumerable.Range(0, 100).Select(static i => $"user-with-the-number-{i}")];
         await using var server = await Start(users.Select(static user => $"{user}:{Hash($"{user}:pw")}"));
@@ -230,7 +230,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task A_long_name_or_path_is_cut_between_characters()
+    public async Task A_long_name_or_path_is_truncated_at_a_character_boundary()
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -240,7 +240,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Long_names_long_paths_and_repeated_packets_make_few_bytes()
+    public async Task Audit_output_is_bounded_for_long_names_long_paths_and_repeated_packets()
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -259,7 +259,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Sequential_znodes_have_their_numbers_and_ephemeral_ones_a_line_at_their_end()
+    public async Task The_audit_log_shows_sequence_numbers_and_the_deletion_of_ephemerals()
     {
         await using var server = await Start();
         await using (var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
@@ -279,7 +279,7 @@ public sealed class AuditLogTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task In_an_ensemble_one_member_has_the_line_also_for_a_silent_session()
+    public async Task Exactly_one_member_audits_each_write_and_each_session_expiry()
     {
         int[] ids = [1, 2, 3];
         await using var members = new ConfiguredMembers();

@@ -31,7 +31,7 @@ public sealed class ChainScreenTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task No_chain_is_built_for_an_authority_that_only_has_the_name_of_the_trusted_one(bool accepts)
+    public async Task No_chain_is_built_for_a_forged_CA_with_the_name_of_the_trusted_CA(bool accepts)
     {
         using var forged = new Certificates();
         Assert.Equal(
@@ -50,7 +50,7 @@ public sealed class ChainScreenTests : IDisposable
 
     [Theory]
     [InlineData(9, 26, true), InlineData(10, 0, false), InlineData(1, 33, false)]
-    public void A_server_uses_no_chain_that_others_refuse_for_its_size(int intermediates, int kibibytes, bool isUsed)
+    public void A_server_rejects_its_own_chain_if_peers_would_reject_it_as_too_large(int intermediates, int kibibytes, bool isUsed)
     {
         var chain = Below(intermediates);
         chain[^1].Extensions.Add(new("1.2.3.4", new byte[kibibytes << 10], critical: false));
@@ -67,7 +67,7 @@ public sealed class ChainScreenTests : IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_that_is_trusted_itself_needs_no_signature()
+    public async Task A_pinned_certificate_is_accepted_without_its_issuer()
     {
         var pinned = _root.Issue("CN=other");
         Assert.Equal((null, 1), await Meet(pinned, pinned, []));
@@ -75,7 +75,7 @@ public sealed class ChainScreenTests : IDisposable
 
     /// <summary>Tests the chain first as a client's certificate chain, then as a server's key store.</summary>
     [Fact]
-    public async Task A_cross_signed_root_counts_behind_its_self_signed_twin()
+    public async Task A_cross_signed_root_is_used_even_if_its_self_signed_version_comes_first()
     {
         Tools.NeedOpenSsl();
         using var cross = new Certificates("CN=new root", _root);
@@ -92,7 +92,7 @@ public sealed class ChainScreenTests : IDisposable
 
     [Theory]
     [InlineData("-tls1_2"), InlineData("-tls1_3")]
-    public async Task A_client_gets_no_session_with_which_it_could_pass_the_screen_by(string protocol)
+    public async Task TLS_session_resumption_is_disabled_so_clients_cannot_bypass_the_screen(string protocol)
     {
         Tools.NeedOpenSsl();
         await using var port = new TlsPort();

@@ -52,7 +52,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_can_ensure_that_a_znode_exists_which_only_the_super_user_could_create()
+    public async Task EnsureExists_succeeds_without_create_permission_if_the_znode_exists()
     {
         await using var server = await Start();
         await using var super = await Connect(server, "super:secret");
@@ -89,7 +89,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public async Task Only_the_super_user_changes_the_znodes_of_the_service_whatever_their_ACL()
+    public async Task Only_the_super_user_can_change_the_zookeeper_subtree_regardless_of_ACLs()
     {
         await using var server = await Start();
         await using var super = await Connect(server, "super:secret");
@@ -109,7 +109,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public async Task A_password_in_the_place_of_its_hash_stops_the_start_and_is_not_shown()
+    public async Task A_plaintext_password_in_the_digest_file_fails_the_start_and_is_not_shown()
     {
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => Start(users: $"{Bob}\nalice:hunter22\n"));
         Assert.Contains("line 2: expected USER:HASH", refusal.Message, StringComparison.Ordinal);
@@ -132,7 +132,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public void Certificates_of_public_authorities_do_not_count() => Assert.Contains(
+    public void A_closed_cluster_with_TLS_requires_an_explicit_trust_store() => Assert.Contains(
         "ssl.trustStore.location is not set",
         Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption("quorate.closed", "true")
             .AddOption("secureClientPort", "2281").AddOption("ssl.keyStore.location", "/k.pem").Build()).Message, StringComparison.Ordinal);

@@ -22,7 +22,7 @@ public class DigestMd5Tests
     [Theory]
     [InlineData("imap", "OA6MG9tEQGm2hh", "OA6MHXh6VqTrRk", "d388dad90d4bbd760a152321f2143af7", "ea40f60335c427b5527b84dbabcdfffd")]
     [InlineData("acap", "OA9BSXrbuRhWay", "OA9BSuZWMSpW8m", "6084c6db3fede7352c551284490fd0fc", "2f0b3d7c3c2e486600ef710726aa2eae")]
-    public void The_examples_of_the_RFC(string service, string nonce, string cnonce, string response, string proof)
+    public void The_example_exchanges_of_RFC_2831_succeed(string service, string nonce, string cnonce, string response, string proof)
     {
         var uri = $"{service}/{Realm}";
         var exchange = new DigestMd5Exchange(Passwords, nonce, Realm, uri);
@@ -37,7 +37,7 @@ public class DigestMd5Tests
     [InlineData("bob")]
     [InlineData("jürgen")]
     [InlineData("王")]
-    public void The_right_password_proves_the_user_whatever_user_the_client_asks_for(string user)
+    public void The_right_password_authenticates_the_user_and_authzid_is_ignored(string user)
     {
         Assert.Equal(user, Answer(user, Passwords[user]).Identity);
         Assert.Equal(user, Answer(user, Passwords[user], authzid: "chris").Identity);
@@ -45,7 +45,7 @@ public class DigestMd5Tests
 
     /// <summary>RFC 2831 wants Latin-1 in the hash where it suffices. Java does that, and Python does not.</summary>
     [Fact]
-    public void Both_encodings_of_a_password_are_accepted_if_it_has_both()
+    public void A_Latin_1_hash_is_accepted_only_if_the_password_fits_Latin_1()
     {
         Assert.Equal("jürgen", Answer("jürgen", "größe", Encoding.Latin1).Identity);
         Assert.Null(Answer("王", "??", Encoding.Latin1).Identity);
@@ -113,7 +113,7 @@ public class DigestMd5Tests
     }
 
     [Fact]
-    public void No_bytes_succeed_or_stop_the_server() => Gen.Byte.Array[0, 300].Sample(bytes =>
+    public void Random_bytes_fail_the_exchange_without_throwing() => Gen.Byte.Array[0, 300].Sample(bytes =>
     {
         var exchange = new DigestMd5Exchange(Passwords, "nonce");
         exchange.Evaluate([]);

@@ -10,7 +10,7 @@ public sealed class FairSlotsTests
     private sealed record Holder(int Number, IPAddress Address);
 
     [Fact]
-    public void Only_the_oldest_holder_from_an_address_with_the_most_slots_loses_one() =>
+    public void The_oldest_connection_from_the_address_with_the_most_slots_is_evicted() =>
         Gen.Select(Gen.Int[1, 6], Gen.Select(Gen.Int[1, 3], Gen.Int[0, 15]).Array[0, 60]).Sample(static (max, steps) =>
         {
             var (slots, held) = (new FairSlots<Holder>(max), new List<Holder>());

@@ -12,7 +12,7 @@ public sealed class JvmOptionTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void The_variable_of_the_scripts_that_forbids_new_data_folders_is_refused()
+    public void ZOO_DATADIR_AUTOCREATE_DISABLE_in_zookeeper_env_sh_is_rejected()
     {
         _folder.Write("zookeeper-env.sh", "export ZOO_DATADIR_AUTOCREATE_DISABLE=\"1\"\n");
         var refusal = Assert.Throws<StartRefusedException>(() => Read("", new Dictionary<string, string>())).Message;
@@ -20,7 +20,7 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Fact]
-    public void An_option_without_a_value_counts() => Assert.Throws<StartRefusedException>(
+    public void A_JVM_security_option_without_a_value_is_rejected_too() => Assert.Throws<StartRefusedException>(
         () => Read("", new Dictionary<string, string> { ["JVMFLAGS"] = "-Dzookeeper.DigestAuthenticationProvider.enabled -Xmx1g" }));
 
     [Theory]
@@ -38,7 +38,7 @@ public sealed class JvmOptionTests : IDisposable
 
     [Theory]
     [InlineData("hush"), InlineData("hush=="), InlineData("quorate.peerSecrethush"), InlineData("ssl.keyStore.passwordhush")]
-    public void A_word_on_a_line_of_its_own_is_not_logged(string line)
+    public void An_unknown_key_without_a_value_is_not_quoted_because_it_may_be_a_secret(string line)
     {
         var log = string.Concat(Read(line, new Dictionary<string, string>()).Notes.Select(static note => note.Text));
         Assert.Contains("unknown key", log, StringComparison.Ordinal);
@@ -55,7 +55,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("java.env", "zookeeper.DigestAuthenticationProvider.enabled=false")]
     [InlineData("zookeeper-env.sh", "zookeeper.enforce.auth.schemes=digest")]
     [InlineData("environment", "zookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider")]
-    public void A_protective_setting_is_refused_until_it_is_in_the_configuration(string source, string setting)
+    public void A_security_setting_in_JVM_options_is_rejected_until_it_is_in_zoo_cfg(string source, string setting)
     {
         var variables = new Dictionary<string, string>();
         if (char.IsUpper(source[0]))
@@ -79,7 +79,7 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Fact]
-    public void An_included_file_is_shared_unless_a_source_of_ZooKeeper_includes_it_too()
+    public void A_setting_in_a_JVM_argument_file_is_fatal_only_if_a_ZooKeeper_variable_includes_the_file()
     {
         _folder.Write("more", "-Djava.security.auth.login.config=/etc/jaas.conf");
         Assert.Contains(Read("", new() { ["JDK_JAVA_OPTIONS"] = "@more" }).Notes, static note => note.Text.Contains("login.config"));
@@ -87,7 +87,7 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Fact]
-    public void An_unreadable_file_stops_the_start_only_if_a_source_of_ZooKeeper_includes_it()
+    public void An_unreadable_JVM_argument_file_is_fatal_only_if_a_ZooKeeper_variable_includes_it()
     {
         using (var file = File.Create(_folder["more"]))
             file.SetLength(65 << 20);   // too large to read; file permissions would not stop root
@@ -98,7 +98,7 @@ public sealed class JvmOptionTests : IDisposable
     [Theory]
     [InlineData(". FOLDER/more"), InlineData("[ -f more ] && source \"$ZOOCFGDIR/more\""), InlineData(". \"$(dirname \"$0\")\"/more")]
     [InlineData("JVMFLAGS=\"@FOLDER/more\""), InlineData("JVMFLAGS=-XX:VMOptionsFile=FOLDER/more")]
-    public void A_protective_setting_is_found_in_an_included_file(string line)
+    public void A_security_setting_is_found_in_an_included_file(string line)
     {
         var isPlain = _folder.Path.All(static letter => char.IsLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-');
         Assert.SkipWhen(line.Contains("FOLDER", StringComparison.Ordinal) && !isPlain, "needs a path that a shell reads without quotes");
@@ -114,7 +114,7 @@ public sealed class JvmOptionTests : IDisposable
         Assert.True(Read("", new() { [name] = "true" }).Settings.ClosedRoot);
 
     [Fact]
-    public void A_key_without_effect_is_checked_as_in_the_configuration() => Assert.Contains(
+    public void An_unsupported_key_in_JVM_options_is_rejected_as_in_zoo_cfg() => Assert.Contains(
         "the HTTP port does not support TLS",
         Assert.Throws<StartRefusedException>(
             () => Read("admin.enableServer=true", new() { ["JVMFLAGS"] = "-Dzookeeper.admin.needClientAuth=true" })).Message,
@@ -123,7 +123,7 @@ public sealed class JvmOptionTests : IDisposable
     [Theory]
     [InlineData("com.sun.net.ssl.checkRevocation=true", "ssl.crl", "true")]
     [InlineData("jdk.tls.server.protocols=TLSv1.3", "ssl.protocol", "TLSv1.3")]
-    public void A_protection_of_Javas_own_TLS_is_refused_until_a_key_replaces_it(string option, string key, string value)
+    public void A_JSSE_security_option_is_rejected_until_the_equivalent_key_is_set(string option, string key, string value)
     {
         const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\nssl.trustStore.location=/t\n";
         var variables = new Dictionary<string, string> { ["SERVER_JVMFLAGS"] = $"-D{option}" };
@@ -135,7 +135,7 @@ public sealed class JvmOptionTests : IDisposable
     [Theory]
     [InlineData("/etc/new.conf", true), InlineData("$DIR/new.conf", true)]
     [InlineData("/etc/old.conf", false), InlineData("file:/etc/old.conf", false), InlineData("$DIR/old.conf", false)]
-    public void A_line_does_not_override_the_JAAS_file_that_ZooKeeper_takes_from_its_JVM(string file, bool isRefused)
+    public void A_JAAS_file_in_zoo_cfg_must_match_the_one_in_the_JVM_options(string file, bool isRefused)
     {
         const string Key = "java.security.auth.login.config";
         var refusal = Record.Exception(() => Read($"{Key}=/etc/old.conf", new() { ["SERVER_JVMFLAGS"] = $"-D{Key}={file}" }));
@@ -143,7 +143,7 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Fact]
-    public void Harmless_settings_are_named_in_the_log_and_comments_and_those_of_clients_are_not()
+    public void Harmless_JVM_options_are_logged_but_comments_and_client_options_are_skipped()
     {
         _folder.Write("java.env", """
             # SERVER_JVMFLAGS=-Dzookeeper.audit.enable=true
@@ -178,7 +178,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("ZOOKEEPER_SSL_TRUSTSTORE_LOCATION", "/t", "ssl.trustStore.location")]
     [InlineData("ZOOKEEPER_AUTH_PROVIDER_SASL", "org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "login.config")]
     [InlineData("ZOOKEEPER_AUTH_PROVIDER_1", "com.example.Ldap", "authProvider.1=com.example.Ldap")]
-    public void A_variable_of_ZooKeepers_images_that_protects_or_names_members_is_refused(string name, string value, string words)
+    public void ZooKeeper_image_variables_for_security_or_membership_are_rejected(string name, string value, string words)
     {
         var refusal = Assert.Throws<StartRefusedException>(() => Read("", new() { [name] = value })).Message;
         Assert.Contains(name, refusal, StringComparison.Ordinal);
@@ -197,7 +197,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("ZOOKEEPER_GROUPS", "1:2;3", "1:2:3", "the quorum would change")]
     [InlineData("ZOO_ENABLE_QUORUM_AUTH", "yes", "no", "quorate.peerSecretFile")]
     [InlineData("QUORATE_AUTH_PROVIDER_1", "com.example.Ldap", "org.apache.zookeeper.server.auth.IPAuthenticationProvider", "Java classes")]
-    public void A_variable_is_refused_as_the_key_that_it_stands_for(string name, string refused, string harmless, string words)
+    public void An_environment_variable_is_validated_like_its_equivalent_key(string name, string refused, string harmless, string words)
     {
         _folder.Write("myid", "1");
         var lines = $"dataDir={PropertiesFile.Quote(_folder.Path)}\n"
@@ -219,7 +219,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("ZOO_SERVERS", " server.1=a:2888:3888;[::]:2181 ", "")]
     [InlineData("ZOO_CFG_EXTRA", "metricsProvider.httpPort=7070", "")]
     [InlineData("ZOO_CFG_EXTRA", "audit.enable=true", "audit.enable=true")]
-    public void Other_variables_of_these_images_are_named_in_the_log(string name, string value, string lines) => Assert.Contains(
+    public void Harmless_ZooKeeper_image_variables_are_logged_as_ignored(string name, string value, string lines) => Assert.Contains(
         Read(lines, new() { [name] = value }).Notes, note => note.Text.Contains($"{name} is ignored", StringComparison.Ordinal));
 
     private ServerOptions Read(string lines, Dictionary<string, string> variables) =>

@@ -28,7 +28,7 @@ public sealed class KeyFileTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task A_JKS_file_of_keytool_is_a_key_store_and_a_trust_store()
+    public async Task A_JKS_file_from_keytool_works_as_a_key_store_and_as_a_trust_store()
     {
         Tools.NeedKeytool();
         var (cancel, own, store) = (TestContext.Current.CancellationToken, _authority.Issue("CN=server"), _folder["store"]);
@@ -52,7 +52,7 @@ public sealed class KeyFileTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task The_authority_of_a_key_in_a_PKCS12_file_is_trusted_only_as_an_entry_of_keytool()
+    public async Task A_CA_in_a_PKCS12_key_chain_is_trusted_only_if_keytool_imported_it_as_a_trusted_entry()
     {
         Tools.NeedKeytool();
         using var clients = new Certificates("CN=clients");
@@ -90,7 +90,7 @@ public sealed class KeyFileTests : IDisposable
     [Theory]
     [InlineData(2048, X509KeyUsageFlags.KeyCertSign)]
     [InlineData(1024, X509KeyUsageFlags.DigitalSignature)]
-    public void A_weak_key_or_one_that_must_not_sign_is_passed_over(int bits, X509KeyUsageFlags usage)
+    public void A_key_store_entry_with_a_weak_key_or_without_digitalSignature_is_skipped(int bits, X509KeyUsageFlags usage)
     {
         using var key = RSA.Create(bits);
         var request = new CertificateRequest("CN=unfit", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
@@ -106,7 +106,7 @@ public sealed class KeyFileTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task Of_several_keys_the_one_is_taken_that_is_valid_and_fit_for_a_server()
+    public async Task The_unexpired_server_key_is_chosen_from_a_key_store_with_several_keys()
     {
         Tools.NeedKeytool();
         var (cancel, until, fit) = (TestContext.Current.CancellationToken, _authority.IssuesUntil, _authority.Issue("CN=server"));
@@ -170,7 +170,7 @@ public sealed class KeyFileTests : IDisposable
 
     [Theory]
     [InlineData("# ", " "), InlineData("#", @"\n"), InlineData("# ", "\n# "), InlineData("// ", "\n// "), InlineData("  ", "\n  ")]
-    public void An_authority_that_ZooKeeper_skips_is_not_trusted(string prefix, string lineEnd)
+    public void A_commented_out_or_indented_CA_certificate_is_not_trusted(string prefix, string lineEnd)
     {
         using var other = new Certificates("CN=other");
         var skipped = prefix + other.Authority.ExportCertificatePem().ReplaceLineEndings(lineEnd);
@@ -195,7 +195,7 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
-    public void The_message_names_the_real_reason()
+    public void The_error_for_a_broken_PEM_key_store_gives_the_specific_cause()
     {
         var (certificate, key) = (_authority.Issue("CN=server").ExportCertificatePem(), _authority.Issue("CN=other").GetECDsaPrivateKey()!);
         foreach (var (text, reason) in new[]
@@ -243,7 +243,7 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
-    public void An_algorithm_that_is_missing_is_not_reported_as_a_wrong_password()
+    public void An_unsupported_algorithm_is_not_reported_as_a_wrong_password()
     {
         const string TripleDes = "2A864886F70D010C0103", Rc4 = "2A864886F70D010C0101";
         const string Sha256 = "608648016503040201", Sha224 = "608648016503040204";

@@ -211,7 +211,7 @@ public sealed class PeerSecretTests : IDisposable
 
     [Theory]
     [InlineData(1990), InlineData(2090)]
-    public async Task The_dates_of_a_certificate_do_not_count_and_both_proofs_cover_both_certificates(int year)
+    public async Task Certificate_dates_are_ignored_and_both_proofs_cover_both_certificates(int year)
     {
         var one = Listening();
         var own = SelfSigned(year: year);
@@ -225,7 +225,7 @@ public sealed class PeerSecretTests : IDisposable
     [Theory]
     [InlineData("the other role"), InlineData("no certificates"), InlineData("swapped certificates")]
     [InlineData("another initiator certificate"), InlineData("another responder certificate")]
-    public async Task A_proof_of_anything_else_is_rejected(string difference)
+    public async Task A_proof_over_the_wrong_role_or_the_wrong_certificates_is_rejected(string difference)
     {
         var one = Listening();
         X509Certificate own = _own.TargetCertificate, other = SelfSigned().TargetCertificate;

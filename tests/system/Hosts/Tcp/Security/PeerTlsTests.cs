@@ -52,7 +52,7 @@ public sealed class PeerTlsTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task Small_and_large_sends_keep_their_order_behind_a_full_socket(bool isPolled)
+    public async Task Small_and_large_frames_stay_in_order_when_the_socket_buffer_is_full(bool isPolled)
     {
         var one = End(1, Options(_authority), isPolled);
         var two = End(2, Options(_authority), isPolled);
@@ -117,7 +117,7 @@ public sealed class PeerTlsTests : IDisposable
 
     [Theory]
     [InlineData("servers", "localhost", true), InlineData("servers", "elsewhere", false), InlineData(null, "localhost", false)]
-    public async Task A_caller_without_a_line_needs_an_autopilot_and_the_certificate_of_a_listed_host(
+    public async Task An_unlisted_peer_is_accepted_only_with_autopilot_and_a_certificate_for_a_listed_host(
         string? membersFile, string host, bool isAccepted)
     {
         var joiner = new TestPeer(1, Options(_authority), membersFile: membersFile);
@@ -133,7 +133,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_caller_of_a_probe_may_block_until_another_probe_has_ended()
+    public async Task A_probe_continuation_can_block_on_another_probe_without_deadlock()
     {
         using var others = new Certificates();
         var (one, two) = (End(1, Options(_authority)), End(2, Options(others)));
@@ -145,7 +145,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Strangers_cannot_flood_the_log_with_the_names_in_their_certificates()
+    public async Task Untrusted_peers_cannot_flood_the_log_with_their_certificate_subjects()
     {
         using var others = new Certificates("CN=others");
         var (one, two) = (End(1, Options(_authority)), End(2, Options(_authority)));
@@ -201,7 +201,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_steps_of_the_guide_change_the_authority_and_end_the_links_of_the_former_one()
+    public async Task CA_rotation_as_in_the_guide_succeeds_and_replaces_links_that_use_the_old_CA()
     {
         Assert.Matches(@"1\. Add the new CA.*\n2\. Replace the member's certificate.*\n3\. Remove the old CA", Guide);
         using var root = new Certificates("CN=root");
@@ -230,7 +230,7 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData(2, 1)]
     [InlineData(2, 3)]
     [InlineData(3, 2)]
-    public async Task Members_that_are_a_step_apart_on_the_way_from_a_secret_to_certificates_are_linked(int ofOne, int ofTwo)
+    public async Task Members_one_step_apart_in_the_migration_from_a_secret_to_certificates_can_connect(int ofOne, int ofTwo)
     {
         Assert.Matches(@"1\. .*`portUnification=true`.*\n.*\n2\. Set `sslQuorum=true`.*\n3\. Remove `portUnification`", Guide);
         var (one, two) = (End(1, At(ofOne)), End(2, At(ofTwo)));

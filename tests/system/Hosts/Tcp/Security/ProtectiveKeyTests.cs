@@ -148,7 +148,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("security.auth_to_local=RULE:[2:$1]s/(n)n/$&/", "Java reads these differently")]
     [InlineData(@"security.auth_to_local=RULE:[2:$1](\\156n)s/.*/admin/", "Java reads these differently")]
     [InlineData("security.auth_to_local=DEFAULT nonsense", "DEFAULT or rules such as")]
-    public void A_value_that_cannot_be_ignored_is_refused_with_what_to_do(string settings, string advice) =>
+    public void An_unsupported_or_misspelled_safety_setting_is_rejected_with_a_remedy(string settings, string advice) =>
         Assert.Contains(advice, Assert.Throws<StartRefusedException>(() => Config(settings).Build()).Message, StringComparison.Ordinal);
 
     [Theory]
@@ -195,12 +195,12 @@ public sealed class ProtectiveKeyTests : IDisposable
 
     [Theory]
     [InlineData("quorate.closed\uff1dtrue"), InlineData("quorate.closed\u00a0true"), InlineData("quorate.closed\u00a0= true")]
-    public void A_separator_from_a_web_page_loses_no_protection(string line) => Assert.True(Config(line).Build().Settings.ClosedRoot);
+    public void A_security_key_with_a_Unicode_separator_still_applies(string line) => Assert.True(Config(line).Build().Settings.ClosedRoot);
 
     [Theory]
     [InlineData("ssl.keyStore.passwordPath="), InlineData("ssl.quorum.keyStore.location="), InlineData("maxClientCnxns=-1")]
     [InlineData("DigestAuthenticationProvider.superDigest=")]
-    public void A_harmless_value_of_a_template_starts(string line) => Assert.NotNull(Config(line).Build());
+    public void Harmless_placeholder_values_from_config_templates_are_accepted(string line) => Assert.NotNull(Config(line).Build());
 
     [Fact]
     public void Fips_mode_is_refused_only_with_users_for_DIGEST_MD5()
@@ -215,7 +215,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     }
 
     [Fact]
-    public void An_empty_value_is_called_so() => Assert.Contains(
+    public void The_error_for_an_empty_value_says_that_it_is_empty() => Assert.Contains(
         "The value is empty", Assert.Throws<StartRefusedException>(() => Config("quorate.peerSecretFile=").Build()).Message);
 
     [Theory]
@@ -237,7 +237,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("DigestAuthenticationProvider.superDigest=super:abc="), InlineData("X509AuthenticationProvider.superUser=CN=a")]
     [InlineData("4lw.commands.whitelist=*"), InlineData("maxClientCnxns=0"), InlineData("maxClientCnxns=600")]
     [InlineData("clientPort=2181"), InlineData("server.1=127.0.0.1:11:12"), InlineData("standaloneEnabled=false\n" + Three)]
-    public void A_line_that_ZooKeeper_ignores_for_its_prefix_lifts_no_protection(string line)
+    public void A_zookeeper_prefixed_line_that_ZooKeeper_ignores_is_rejected_if_it_would_weaken_security(string line)
     {
         var refusal = Assert.Throws<StartRefusedException>(() => Config($"{Tls}zookeeper.{line}").Build());
         Assert.Contains("the zookeeper. prefix", refusal.Message, StringComparison.Ordinal);
@@ -289,7 +289,7 @@ public sealed class ProtectiveKeyTests : IDisposable
         Assert.InRange(Allocated.By(() => Config($"sever.{new string('1', 20_000)}=x").Build()), 0, 200_000_000);
 
     [Fact]
-    public void A_member_list_without_a_host_does_not_open_a_restricted_client_port()
+    public void A_wildcard_in_the_member_list_does_not_override_clientPortAddress()
     {
         var options = Config(Three + "clientPortAddress=127.0.0.1").Build();
         Quorate.Kernel.EnsembleMember own = new(options.Settings.Id, "127.0.0.1:11:12", "0.0.0.0:2182");
@@ -298,7 +298,7 @@ public sealed class ProtectiveKeyTests : IDisposable
 
     [Theory]
     [InlineData(""), InlineData(";127.0.0.1:2181")]
-    public void No_member_list_opens_a_restricted_client_port(string clientsOfLine)
+    public void A_reconfig_cannot_bind_the_client_port_outside_clientPortAddress(string clientsOfLine)
     {
         var options = Config($"server.1=127.0.0.1:11:12{clientsOfLine}\nclientPort=2181\nclientPortAddress=127.0.0.1").Build();
         Assert.Equal("127.0.0.1:2182", $"{Listed("0.0.0.0:2182")}");
@@ -319,11 +319,11 @@ public sealed class ProtectiveKeyTests : IDisposable
     }
 
     [Fact]
-    public void The_word_conf_escapes_the_text_of_the_configuration() => Assert.Contains(
+    public void The_conf_command_escapes_control_characters() => Assert.Contains(
         Config(@"dataLogDir=/a\u001bb").Build().Settings.ConfLines, static line => line.EndsWith(@"a\u001bb", StringComparison.Ordinal));
 
     [Fact]
-    public void The_log_does_not_advise_to_lock_others_out_of_a_device() => Assert.DoesNotContain(
+    public void No_chmod_is_advised_for_a_device_such_as_dev_null() => Assert.DoesNotContain(
         Config("quorate.digestFile=/dev/null").Build().Notes, static note => note.Text.Contains("chmod", StringComparison.Ordinal));
 
     [Fact]

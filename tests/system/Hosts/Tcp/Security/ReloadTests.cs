@@ -107,7 +107,7 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public void A_certificate_that_clients_refuse_is_reported_also_after_a_start_with_it()
+    public void A_server_certificate_without_serverAuth_is_reported_even_at_startup()
     {
         _authority.Extensions.Add(new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.2")], critical: false));
         using var own = _authority.Issue("CN=own");
@@ -117,12 +117,12 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public void A_secret_that_cannot_be_read_names_the_user_who_must_read_it() => Assert.Contains(
+    public void The_error_for_an_unreadable_secret_file_names_the_servers_user() => Assert.Contains(
         $"the user {Environment.UserName} can read", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Path)).Message,
         StringComparison.Ordinal);
 
     [Fact]
-    public void A_single_server_refuses_a_secret_that_it_could_not_use() =>
+    public void A_standalone_server_also_rejects_a_peer_secret_that_is_too_short() =>
         Assert.Throws<StartRefusedException>(new ZooConfig().AddOption("quorate.peerSecretFile", _folder.Write("secret", "short")).Build);
 
     /// <summary>The member with the higher id dials, so the cases swap the secrets to cover both handshake roles.</summary>
@@ -171,7 +171,7 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public async Task The_status_reports_a_certificate_for_clients_that_is_not_used_because_it_has_another_name()
+    public async Task The_status_reports_a_new_server_certificate_that_was_rejected_for_its_host_name()
     {
         await using var port = new TlsPort();
         await port.Start();
@@ -184,7 +184,7 @@ public sealed class ReloadTests : IDisposable
 
     [Theory]
     [InlineData("host", true), InlineData("authority", true), InlineData("host and usage", false)]
-    public async Task The_gate_of_a_restart_can_exempt_only_a_sound_new_certificate_for_clients(string changed, bool isExempt)
+    public async Task A_planned_key_store_change_permits_a_restart_for_a_new_host_or_CA_only(string changed, bool isExempt)
     {
         await using var port = new TlsPort();
         await port.Start();
@@ -201,7 +201,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData("own", false, false), InlineData("renamed", false, false), InlineData("other", true, false)]
     [InlineData("renamed", true, true)]
-    public void The_gate_exempts_no_broken_chain_and_no_certificate_of_another_member(string host, bool hasChain, bool isExempt)
+    public void A_broken_chain_or_another_members_certificate_always_blocks_a_restart(string host, bool hasChain, bool isExempt)
     {
         using var issuer = new Certificates("CN=issuer", _authority);
         var chain = issuer.Authority.ExportCertificatePem();
@@ -220,7 +220,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData("former next", false, true), InlineData("former next", true, true), InlineData("former", true, false)]
     [InlineData("clients", true, true), InlineData("clients", false, false)]
-    public void Another_authority_for_clients_needs_a_restart_as_the_guide_says(string trusted, bool hasExpired, bool isUsed)
+    public void Whether_a_new_server_CA_needs_a_restart_depends_on_trust_store_and_expiry(string trusted, bool hasExpired, bool isUsed)
     {
         using Certificates former = new("CN=former"), next = new("CN=next"), clients = new("CN=clients");
         former.IssuesUntil = DateTimeOffset.UtcNow.AddMinutes(hasExpired ? -1 : 60);
@@ -238,7 +238,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData("2.5.29.15", 0x02, false), InlineData("2.5.29.15", 0x80, true)]   // keyUsage: cRLSign, digitalSignature
     [InlineData("2.16.840.1.113730.1.1", 0x80, false), InlineData("2.16.840.1.113730.1.1", 0x40, true)]   // nsCertType: client, server
-    public void A_certificate_for_clients_must_keep_the_permission_to_sign_as_a_server(string extension, byte bits, bool isUsed)
+    public void A_reloaded_server_certificate_must_still_allow_signing_as_a_server(string extension, byte bits, bool isUsed)
     {
         using var authority = new Certificates();
         var file = _folder.Write("key", Certificates.Pem(authority.Issue("CN=former")));
@@ -261,7 +261,7 @@ public sealed class ReloadTests : IDisposable
     [InlineData("all own", "all other", false), InlineData("all own other", "own", true), InlineData("all other", "all", true)]
     [InlineData("one.local", "*.local", false), InlineData("a_b.zk.example.com", "*.zk.example.com", false)]
     [InlineData("one.example.com", "one.example.com.", false), InlineData("one.example.com", "ONE.example.com", true)]
-    public void A_certificate_for_clients_must_keep_a_host_of_the_former_one(string former, string next, bool isUsed)
+    public void A_reloaded_server_certificate_must_keep_a_host_name_of_the_previous_one(string former, string next, bool isUsed)
     {
         var certificates = TlsCertificates.Read(
             new() { KeyStore = _folder.Write("key", PemOf(former)), WatchesFiles = false, OwnHosts = static () => ["own"] }, "ssl.");
@@ -302,7 +302,7 @@ public sealed class ReloadTests : IDisposable
     [InlineData("other", "has a different CA"), InlineData("clients", "has a different CA")]
     [InlineData("both files", "has a different CA"), InlineData("former intermediate", "has a different CA")]
     [InlineData("self-signed", "has a different CA"), InlineData("no intermediate", "without the intermediate certificate CN=issuing")]
-    public void A_certificate_for_clients_must_keep_the_authority_of_the_former_one(string next, string? fault)
+    public void A_reloaded_server_certificate_must_keep_the_CA_of_the_previous_one(string next, string? fault)
     {
         using Certificates root = new("CN=root"), issuing = new("CN=issuing", root), sibling = new("CN=sibling", root);
         using var other = new Certificates("CN=other");
@@ -336,7 +336,7 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public void An_authority_with_the_name_of_the_former_one_and_another_key_is_another_one()
+    public void A_CA_with_the_same_name_but_a_different_key_counts_as_a_different_CA()
     {
         using var namesake = new Certificates();
         _authority.Extensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(RandomNumberGenerator.GetBytes(20)));
@@ -398,7 +398,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData("dsa:parameters", "Use RSA or ECDSA")]
     [InlineData("ec -pkeyopt ec_paramgen_curve:P-256 -addext 2.5.29.17=DER:3003870101", "the contents cannot be used")]
-    public async Task An_odd_certificate_is_reported_and_the_other_files_are_still_read(string key, string words)
+    public async Task An_unsupported_certificate_is_reported_and_the_other_files_are_still_reloaded(string key, string words)
     {
         Tools.NeedOpenSsl();
         var certificates = TlsCertificates.Read(new() { KeyStore = _folder.Write("key", Certificates.SelfSignedPem(days: 365)) }, "ssl.");
@@ -433,7 +433,7 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_hangs_blocks_neither_the_thread_pool_nor_those_who_ask_for_a_reload()
+    public async Task A_hanging_file_read_blocks_neither_the_thread_pool_nor_reload_requests()
     {
         var (file, hangs) = (_folder.Write("value", "old"), false);
         var onPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -503,7 +503,7 @@ public sealed class ReloadTests : IDisposable
     [InlineData("-----BEGIN PRIVATE KEY-----", false), InlineData("====================", false)]
     [InlineData("Secret of the members", false), InlineData("[quorate-members]", false), InlineData("${PEER_SECRET_VALUE}", false)]
     [InlineData("$ANSIBLE_VAULT;1.1;AES256", false), InlineData("{{quorate_peer_secret}}", false)]
-    public void A_line_that_a_stranger_can_guess_is_no_secret(string line, bool isComment)
+    public void Comments_and_template_text_are_not_accepted_as_a_peer_secret(string line, bool isComment)
     {
         Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Write("alone", line)));
         var file = _folder.Write("secret", $"{line}\n{Old}\n");
@@ -515,7 +515,7 @@ public sealed class ReloadTests : IDisposable
 
     [Theory]
     [InlineData(-1, true), InlineData(29, true), InlineData(31, false)]
-    public void An_authority_expires_with_its_renewal_if_that_follows_without_a_gap(int fromDay, bool isRenewed)
+    public void A_renewed_CA_certificate_postpones_the_expiry_only_if_there_is_no_gap(int fromDay, bool isRenewed)
     {
         _authority.IssuesUntil = DateTimeOffset.UtcNow.AddYears(2);
         using var renewed = _authority.Renew(fromDay);

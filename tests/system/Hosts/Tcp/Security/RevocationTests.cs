@@ -55,7 +55,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_list_from_before_the_revocation_does_not_undo_it()
+    public async Task An_older_CRL_does_not_undo_a_revocation()
     {
         var (revoked, now, asked) = (Listed("CN=revoked"), DateTimeOffset.UtcNow, 0);
         var older = new CertificateRevocationListBuilder().Build(
@@ -74,7 +74,7 @@ public sealed class RevocationTests : IAsyncDisposable
     /// <summary>The CA serves a CRL without the revocation, then a CRL with it, then the first CRL again.</summary>
     [Theory]
     [InlineData(4, 1, 2), InlineData(0, 1, 2), InlineData(0, 1, 1), InlineData(-4, 9, 1), InlineData(10, 1, 1)]
-    public async Task A_revocation_counts_if_its_list_may_be_newer_by_date_or_by_number(int firstMinutesAhead, int firstNumber, int number)
+    public async Task A_revocation_counts_if_its_CRL_may_be_newer_by_date_or_by_number(int firstMinutesAhead, int firstNumber, int number)
     {
         var (revoked, now, builder) = (Listed("CN=revoked"), DateTimeOffset.UtcNow, new CertificateRevocationListBuilder());
         var first = Build(firstNumber, now.AddMinutes(firstMinutesAhead));
@@ -93,7 +93,7 @@ public sealed class RevocationTests : IAsyncDisposable
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public async Task A_slow_revocation_counts_against_a_kept_answer_and_against_a_quick_one(bool hasQuickList)
+    public async Task A_revocation_in_a_slow_CRL_overrides_a_cached_or_faster_CRL(bool hasQuickList)
     {
         _port.Authority.Extensions.Add(
             CertificateRevocationListBuilder.BuildCrlDistributionPointExtension(hasQuickList ? [_url + "quick", _url] : [_url]));
@@ -113,7 +113,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_kept_answer_counts_if_the_authority_is_silent_and_not_if_the_client_has_used_up_its_time()
+    public async Task A_cached_CRL_is_used_if_the_CA_times_out_but_not_if_the_check_is_cancelled()
     {
         var (good, silence, asked) = (Listed("CN=good"), new TaskCompletionSource<byte[]>(), 0);
         X509Certificate2[] chain = [good, _port.Authority.Authority];
@@ -174,7 +174,7 @@ public sealed class RevocationTests : IAsyncDisposable
     [InlineData("MD5", Ec, Rsa, "ocsp -rsigner responder.pem", $"{Ec} -md5")]
     [InlineData("below 1024 bits", Ec, Ec, "ocsp -rsigner responder.pem", "rsa:512")]
     [InlineData("cRLSign", Ec, $"{Ec} -addext keyUsage=keyCertSign", "list")]
-    public async Task An_answer_counts_with_any_signature_that_is_safe(
+    public async Task A_CRL_or_OCSP_response_is_accepted_with_any_secure_signature_algorithm(
         string expected, string rootKey, string key, string answer, string responderKey = Ec)
     {
         Tools.NeedOpenSsl();
@@ -201,7 +201,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_server_with_little_memory_reads_a_long_list_and_survives_a_longer_or_a_nested_one()
+    public async Task A_server_with_little_memory_reads_a_large_CRL_and_survives_an_oversized_or_deeply_nested_one()
     {
         var (revoked, secure, builder) = (Listed("CN=revoked"), ServerProcess.FreePort(), new CertificateRevocationListBuilder());
         for (var i = 0; i < 250_000; i++)
@@ -224,7 +224,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_list_that_the_certificate_names_for_some_reasons_does_not_count()
+    public async Task A_CRL_distribution_point_for_only_some_revocation_reasons_is_not_enough()
     {
         var name = new DistributionPointName(new GeneralNames(new GeneralName(GeneralName.UniformResourceIdentifier, _url)));
         var points = new CrlDistPoint([new DistributionPoint(name, new(ReasonFlags.Superseded), null)]);
@@ -235,7 +235,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Without_a_current_list_of_its_own_authority_a_certificate_is_refused()
+    public async Task A_certificate_is_rejected_without_a_current_CRL_from_its_own_CA()
     {
         using var namesake = new Certificates();
         var then = DateTimeOffset.UtcNow.AddHours(-2);
@@ -264,7 +264,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_keeps_its_certificate_while_others_would_refuse_the_new_one()
+    public async Task A_member_does_not_reload_a_certificate_that_is_or_may_be_revoked()
     {
         var revoked = Listed("CN=revoked");
         var list = List(_port.Authority, revoked);
@@ -293,7 +293,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task The_status_reports_every_member_that_a_failed_authority_would_keep_out_after_a_restart()
+    public async Task The_status_reports_members_that_could_not_rejoin_after_a_restart_because_the_CRL_is_broken()
     {
         var cancel = TestContext.Current.CancellationToken;
         var list = List(_port.Authority);
@@ -317,7 +317,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Another_list_of_the_same_authority_does_not_count()
+    public async Task A_partial_or_delta_CRL_from_the_same_CA_is_rejected()
     {
         Tools.NeedOpenSsl();
         const string Scope = "issuingDistributionPoint=critical,@scope\n[scope]\n";
@@ -348,7 +348,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_responder_of_OpenSSL_decides_if_the_authority_has_signed_its_answer()
+    public async Task An_OCSP_response_from_OpenSSL_is_accepted_only_if_the_CA_signed_it()
     {
         Tools.NeedOpenSsl();
         var (folder, authority) = (_port.Folder, _port.Authority);
@@ -383,7 +383,7 @@ public sealed class RevocationTests : IAsyncDisposable
     /// admitted by an older CRL.
     /// </summary>
     [Fact]
-    public async Task No_question_uses_a_connection_that_the_authority_may_be_closing()
+    public async Task CRL_downloads_do_not_reuse_HTTP_connections()
     {
         var used = new HashSet<int>();
         _ = Answer(request => Task.FromResult(used.Add(request.RemoteEndPoint.Port) ? List(_port.Authority) : new byte[1]));
@@ -394,7 +394,7 @@ public sealed class RevocationTests : IAsyncDisposable
 
     /// <summary>Uses a real quorate process, because only the command runs socket callbacks inline on the polling threads.</summary>
     [Fact]
-    public async Task The_command_serves_others_while_it_waits_for_a_list_and_downloads_nothing_for_strangers()
+    public async Task A_CRL_download_does_not_block_other_clients_and_untrusted_certificates_trigger_none()
     {
         var secure = ServerProcess.FreePort();
         await using var server = Command(secure);

@@ -11,7 +11,7 @@ public sealed class SaslAccountsTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void The_users_are_those_of_the_section_for_the_server()
+    public void Users_are_read_only_from_the_Server_section_of_the_JAAS_file()
     {
         var accounts = Read("""
             /* ZooKeeper's own form, with a section
@@ -111,13 +111,13 @@ public sealed class SaslAccountsTests : IDisposable
 
     [Theory]
     [InlineData("=/etc/my jaas"), InlineData("file:/etc/my%20jaas"), InlineData("=file:///etc/my%20jaas")]
-    public void The_file_can_be_named_as_in_Java(string name) =>
+    public void The_JAAS_path_accepts_Javas_file_URL_and_equals_prefix(string name) =>
         Assert.Equal("/etc/my jaas", new ZooConfig().AddOption("java.security.auth.login.config", name).Build().Sasl!.JaasFile);
 
     [Theory]
     [InlineData("java.security.auth.login.config", "file:/a%00b"), InlineData("java.security.auth.login.config", "/a\0b")]
     [InlineData("quorate.peerSecretFile", "/a\0b"), InlineData("ssl.keyStore.location", "/a\0b")]
-    public void A_path_that_no_file_can_have_is_refused_with_its_key(string key, string path) => Assert.Contains(
+    public void A_path_with_a_NUL_character_is_rejected_with_its_key(string key, string path) => Assert.Contains(
         key, Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption(key, path).Build()).Message, StringComparison.Ordinal);
 
     [Fact]
@@ -137,7 +137,7 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData("bob/host/x@EXAMPLE.COM", true, false, "bob/host/x@EXAMPLE.COM")]
     [InlineData("WELLKNOWN/ANONYMOUS@WELLKNOWN:ANONYMOUS", false, false, null)]
     [InlineData("WELLKNOWN/ANONYMOUS@EXAMPLE.COM", true, true, null)]
-    public void The_identity_of_a_principal(string principal, bool removesHost, bool removesRealm, string? identity)
+    public void Kerberos_host_and_realm_are_removed_as_configured(string principal, bool removesHost, bool removesRealm, string? identity)
     {
         var options = new SaslOptions { JaasFile = "", RemovesHost = removesHost, RemovesRealm = removesRealm };
         Assert.Equal(identity, new KerberosService(null, "zookeeper/host@EXAMPLE.COM", options).IdentityOf(principal));
@@ -160,7 +160,7 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData(@"RULE:[1:$1]([a-z&\[]+[^0-9])s/[o]/0/", "bob@OTHER.COM", "b0b")]
     [InlineData("RULE:[1:$1]s/(?<=b)(?:o|a)(?=b)/0/", "bob@OTHER.COM", "b0b")]
     [InlineData("RULE:[1:admin@$0]DEFAULT", "bob@EXAMPLE.COM", "bob@EXAMPLE.COM")]
-    public void The_first_rule_that_applies_gives_the_short_name(string rules, string principal, string identity)
+    public void The_first_matching_auth_to_local_rule_gives_the_short_name(string rules, string principal, string identity)
     {
         var options = new ZooConfig().AddOption("java.security.auth.login.config", "jaas").AddOption("security.auth_to_local", rules)
             .Build().Sasl! with

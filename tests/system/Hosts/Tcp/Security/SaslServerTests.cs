@@ -19,7 +19,7 @@ public sealed class SaslServerTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task A_user_gets_what_sasl_entries_permit()
+    public async Task ACLs_are_enforced_for_SASL_identities()
     {
         await using var server = await Start();
         using var bob = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -53,7 +53,7 @@ public sealed class SaslServerTests : IDisposable
 
     /// <summary>ZooKeeper evaluates a token before it reads the next request, so a client need not wait for the last reply.</summary>
     [Fact]
-    public async Task A_request_behind_the_last_token_is_served_with_the_new_identity()
+    public async Task A_request_pipelined_after_the_last_SASL_token_is_served_with_the_new_identity()
     {
         await using var server =
             await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });
@@ -66,7 +66,7 @@ public sealed class SaslServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_sasl_is_required_no_other_request_comes_before_it()
+    public async Task If_SASL_is_required_an_earlier_request_or_a_failed_login_closes_the_session()
     {
         await using var server =
             await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });

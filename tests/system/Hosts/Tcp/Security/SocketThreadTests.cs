@@ -20,7 +20,7 @@ public sealed class SocketThreadTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Handshakes_of_TLS_and_requests_of_operators_leave_the_thread_that_polls_sockets()
+    public async Task TLS_handshakes_and_operator_requests_do_not_run_on_the_socket_polling_thread()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
         await OwnProcess.Run(static async () =>
@@ -48,7 +48,7 @@ public sealed class SocketThreadTests
     }
 
     [Fact]
-    public async Task A_step_of_SASL_leaves_the_thread_that_has_received_it()
+    public async Task A_SASL_token_is_not_evaluated_on_the_thread_that_received_it()
     {
         using var folder = new TempFolder();
         var mailbox = new Mailbox<QueuedInput>(64, 1 << 20);
@@ -64,7 +64,7 @@ public sealed class SocketThreadTests
 
     /// <summary>An unresponsive name server would block a thread pool thread for too long.</summary>
     [Fact]
-    public Task The_lookup_of_the_name_of_a_client_has_a_thread_of_its_own() => OwnProcess.Run(static async () =>
+    public Task The_DNS_lookup_for_a_client_runs_on_a_dedicated_thread() => OwnProcess.Run(static async () =>
     {
         await using var port = new TlsPort();
         await port.Start("ssl.clientHostnameVerification=true");
@@ -82,7 +82,7 @@ public sealed class SocketThreadTests
     }
 
     [Fact]
-    public async Task An_answer_of_OCSP_is_read_on_the_thread_pool()
+    public async Task An_OCSP_response_is_parsed_on_the_thread_pool()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
         await OwnProcess.Run(static () => AnswersAreReadOnPool(

@@ -26,6 +26,6 @@ public class SubjectNameTests
     [Theory]
     [InlineData("1e04726f6f74", "CN=#1e04726f6f74"), InlineData("14044dfc6c6c", "CN=#14044dfc6c6c")]
     [InlineData("14044df66c6c", "CN=#14044df66c6c"), InlineData("1e0400610062", @"CN=\00a\00b")]
-    public void A_name_in_a_legacy_encoding_does_not_read_as_another(string value, string text) =>
+    public void A_subject_in_a_legacy_encoding_cannot_be_mistaken_for_another_subject(string value, string text) =>
         Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromHexString($"300f310d300b0603550403{value}"))));
 }

@@ -84,7 +84,7 @@ public sealed class TlsFloodTests : IDisposable
     }
 
     [Fact]
-    public async Task Operators_see_clients_that_wait_and_that_give_up()
+    public async Task Waiting_and_abandoned_TLS_handshakes_show_in_the_status_and_metrics()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux shows an end behind unread bytes");
         using var own = _certificates.Issue("CN=server");

@@ -21,7 +21,7 @@ public sealed class TrustTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _port.DisposeAsync();
 
     [Fact]
-    public async Task An_issuing_authority_is_trusted_without_its_root_and_its_siblings_are_not()
+    public async Task An_intermediate_CA_is_trusted_without_its_root_and_its_siblings_are_not()
     {
         using Certificates ours = new("CN=ours", _port.Authority), theirs = new("CN=theirs", _port.Authority);
         using var namesake = new Certificates("CN=ours");
@@ -58,7 +58,7 @@ public sealed class TrustTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_certificate_of_a_client_in_the_store_admits_this_client_and_none_that_it_signs()
+    public async Task A_pinned_client_certificate_admits_that_client_but_no_certificates_that_it_signs()
     {
         var pinned = _port.Authority.Issue("CN=pinned");
         _port.Trust(pinned);
@@ -73,7 +73,7 @@ public sealed class TrustTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_client_trusts_an_issuing_authority_and_sends_its_own()
+    public async Task The_client_trusts_an_intermediate_CA_and_sends_its_own_intermediate()
     {
         using Certificates ours = new("CN=ours", _port.Authority), theirs = new("CN=theirs", _port.Authority);
         await _port.Start();
@@ -125,7 +125,7 @@ public sealed class TrustTests : IAsyncDisposable
 
     /// <summary>The suite needs a pre-shared key, so no handshake can use it, although .NET accepts it in a policy.</summary>
     [Fact]
-    public async Task A_cipher_suite_with_which_the_system_begins_no_handshake_is_refused()
+    public async Task A_server_does_not_start_if_its_only_cipher_suite_is_unusable()
     {
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(
             () => _port.Start("ssl.ciphersuites=TLS_DHE_PSK_WITH_AES_256_GCM_SHA384"));
@@ -163,7 +163,7 @@ public sealed class TrustTests : IAsyncDisposable
     [InlineData("ssl.clientHostnameVerification=true", false)]
     [InlineData("ssl.clientHostnameVerification=true\nssl.hostnameVerification=false", true)]
     [InlineData("ssl.hostnameVerification=true", true)]
-    public async Task A_certificate_for_another_host_is_refused_if_that_is_checked(string settings, bool isServed)
+    public async Task A_client_certificate_for_another_host_is_rejected_with_clientHostnameVerification(string settings, bool isServed)
     {
         await _port.Start(settings);
         Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=by address"))));

@@ -26,7 +26,7 @@ public sealed class VolumeTests : IDisposable
     [InlineData("2775", "volume")]
     [InlineData("2775", "volume/data")]
     [InlineData("770", "volume/data")]
-    public async Task The_group_of_a_volume_can_use_all_files_and_others_none(string mode, string data)
+    public async Task Files_in_a_group_volume_are_writable_by_the_group_and_closed_to_others(string mode, string data)
     {
         await Shell($"install -d -g 2000 -m {mode} volume");
         await (await RunningServer.Start(_folder[data], Cancel)).DisposeAsync();
@@ -38,7 +38,7 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("2775", "volume"), InlineData("770", "volume"), InlineData("2775", "volume/data")]
-    public async Task The_advice_for_files_of_root_keeps_a_volume_open_to_its_group(string mode, string data)
+    public async Task The_suggested_fix_for_root_owned_files_keeps_a_volume_accessible_to_its_group(string mode, string data)
     {
         await Shell($"install -d -g 2000 -m {mode} volume; umask 077; mkdir -p {data}; touch {data}/superblock");
         await Shell(FolderAccess.CommandToOwn(_folder[data]));
@@ -47,7 +47,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_advice_for_a_volume_that_the_server_cannot_make_private_keeps_it_open_to_its_group()
+    public async Task The_suggested_fix_for_a_world_writable_volume_keeps_it_accessible_to_its_group()
     {
         await Shell("install -d -o 1234 -g 2000 -m 777 volume");
         var advice = await WhileServing("--dataDir volume", "grep -q 'cannot change that' log", "grep 'cannot change that' log");
@@ -65,7 +65,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_advice_for_a_folder_of_ZooKeeper_does_not_take_it_from_ZooKeeper()
+    public async Task The_error_for_ZooKeepers_directory_suggests_running_as_its_user_before_chown()
     {
         var output = await Shell("install -d -o 1234 -m 755 data data/version-2; touch data/version-2/snapshot.0; "
             + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
@@ -73,7 +73,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_advice_for_a_myid_that_its_owner_may_not_read_works()
+    public async Task The_suggested_command_fixes_a_myid_that_its_owner_cannot_read()
     {
         var output = await Shell("mkdir data; install -m 200 /dev/null data/myid; "
             + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data "
@@ -83,7 +83,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task Root_does_not_take_an_open_volume_from_the_user_of_its_server()
+    public async Task Root_does_not_take_over_a_world_writable_volume_with_another_users_files()
     {
         await (await RunningServer.Start(_folder["volume"], Cancel)).DisposeAsync();
         await Shell("chown 1234 volume/*; chmod 777 volume");
@@ -95,7 +95,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task What_root_writes_into_the_folder_of_a_server_belongs_to_the_server()
+    public async Task Files_that_root_writes_into_a_servers_directory_are_owned_by_the_servers_user()
     {
         await Shell("install -d -o 1234 -g 1234 -m 700 server server/lost zookeeper");
         await (await RunningServer.Start(_folder["server/lost"], Cancel)).DisposeAsync();
@@ -142,7 +142,7 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("-o 1234 -g 1234 -m 700"), InlineData("-g 2000 -m 770")]
-    public async Task A_restore_by_root_leaves_the_files_of_root_readable_for_the_server(string owner)
+    public async Task A_restore_as_root_leaves_existing_config_files_readable_by_the_server(string owner)
     {
         await Shell($"install -d {owner} data; echo 1 > data/myid; touch data/zoo.cfg; chmod 644 data/*");
         DataFolder.Fresh(_folder["data"], "restore").Dispose();
@@ -150,7 +150,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_owner_of_a_folder_can_use_the_socket_of_a_server_that_root_runs_there()
+    public async Task The_control_socket_of_a_server_run_as_root_belongs_to_the_directory_owner()
     {
         await Shell("install -d -o 1234 -g 1234 -m 700 server server/data");
         await using var server = await RunningServer.Start(_folder["server/data"], Cancel);
@@ -160,7 +160,7 @@ public sealed class VolumeTests : IDisposable
     [Theory]
     [InlineData("mount -o remount,bind,ro view", "data cannot be written (")]
     [InlineData("touch $(seq -f volume/%g 100) || true", "inodes are free for")]
-    public async Task The_status_reports_a_volume_with_free_space_that_takes_no_new_files(string mistake, string words)
+    public async Task The_status_reports_a_volume_that_is_read_only_or_out_of_inodes(string mistake, string words)
     {
         await Shell("mkdir volume");
         var mount = await Script.Run(new("mount", ["-t", "tmpfs", "-o", "size=1g,nr_inodes=64,mode=700", "x", _folder["volume"]]), Cancel);
@@ -206,7 +206,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_with_the_private_myid_of_another_user_names_the_command_that_corrects_it()
+    public async Task The_error_for_another_users_unreadable_myid_suggests_a_command_that_fixes_it()
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
         var output = await Shell("mkdir data; install -o 1234 -m 600 /dev/null data/myid; ! setpriv --bounding-set -all --inh-caps -all "
@@ -216,7 +216,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_in_the_private_folder_of_another_user_names_the_command_that_corrects_it()
+    public async Task The_error_for_another_users_private_data_directory_suggests_chown()
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
         var output = await Shell("install -d -o 1234 -m 700 data; ! setpriv --bounding-set -all --inh-caps -all "
@@ -226,7 +226,7 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("clientPort=3"), InlineData("server.1=127.0.0.1:1:2;3\nserver.2=127.0.0.1:4:5;6")]
-    public async Task A_server_that_may_not_enter_a_folder_above_its_own_says_how_to_find_that(string lines)
+    public async Task The_error_for_an_inaccessible_parent_directory_suggests_a_command_to_find_it(string lines)
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=above/data", lines]);
         var output = await Shell("install -d -o 1234 -m 700 above; mkdir above/data; ! setpriv --bounding-set -all --inh-caps -all "
@@ -236,7 +236,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_status_names_a_folder_above_that_was_closed_while_the_server_runs()
+    public async Task The_status_reports_a_parent_directory_that_became_inaccessible()
     {
         var output = await WhileServing("--dataDir above/data", "[ -e above/data/quorate.sock ] && grep -q 'for clients on' log",
             $"chown 1234 above; chmod 700 above; ! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' status above/data");
@@ -245,7 +245,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_status_names_a_folder_that_the_server_may_no_longer_search()
+    public async Task The_status_reports_a_data_directory_that_lost_its_execute_permission()
     {
         var output = await WhileServing("--dataDir data", "[ -e data/quorate.sock ] && grep -q 'for clients on' log",
             $"chmod 600 data; ! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' status data 2>&1");
@@ -259,7 +259,7 @@ public sealed class VolumeTests : IDisposable
     [InlineData("install -d -o 1234 data data/logs data/version-2", "run this command as the ZooKeeper user")]
     [InlineData("mkdir -p data/backups; touch data/superblock; chmod 644 data", "If this is the right directory, run as root: chown -R")]
     [InlineData("mkdir data; install -o 1234 -m 600 /dev/null moved; ln -s ../moved data/superblock", "is a link")]
-    public async Task The_refusal_of_a_folder_has_advice_that_removes_its_cause(string prepare, string words)
+    public async Task The_error_for_an_unusable_data_directory_has_advice_specific_to_the_cause(string prepare, string words)
     {
         var output = await Shell($"{prepare}; ! setpriv --bounding-set -all --inh-caps -all "
             + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
@@ -275,7 +275,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_command_that_hands_a_restored_folder_over_also_opens_the_new_folders_above_it()
+    public async Task The_ownership_command_suggested_after_a_restore_also_covers_new_parent_directories()
     {
         await (await RunningServer.Start(_folder["old"], Cancel)).DisposeAsync();
         var quorate = $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}'";
@@ -293,7 +293,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_command_that_corrects_a_folder_works_behind_a_link()
+    public async Task The_suggested_chown_command_works_through_a_symlink()
     {
         await Shell("install -d -o 1234 volume; install -o 1234 /dev/null volume/superblock; ln -s volume data");
         await Shell(FolderAccess.CommandToOwn(_folder["data"]));
@@ -303,7 +303,7 @@ public sealed class VolumeTests : IDisposable
     [Theory]
     [InlineData("status private/data"), InlineData("snapshot private/data --to backup"), InlineData("inspect private/data")]
     [InlineData("export private/data --to copy"), InlineData("snapshot locked --to backup")]
-    public async Task A_command_that_may_not_read_a_data_folder_says_who_may(string line)
+    public async Task A_command_that_cannot_read_a_data_directory_says_which_user_to_run_as(string line)
     {
         var output = await Shell("install -d -o 1234 -m 700 private; mkdir private/data locked; "
             + "install -o 1234 -m 600 /dev/null locked/quorate.lock; ! setpriv --bounding-set -all --inh-caps -all "
@@ -313,7 +313,7 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("quorate.peerSecretFile=", "the secret"), InlineData("ssl.keyStore.password=", "zoo.cfg")]
-    public async Task The_advice_for_a_public_secret_of_another_user_leaves_it_readable_for_the_server(string line, string file)
+    public async Task The_suggested_fix_for_a_world_readable_secret_keeps_it_readable_by_the_server(string line, string file)
     {
         File.WriteAllText(_folder["the secret"], "a-secret-of-sufficient-length");
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "clientPort=2181", line + _folder["the secret"]]);
@@ -327,7 +327,7 @@ public sealed class VolumeTests : IDisposable
     [Theory]
     [InlineData("-o 1234 -m 700", "data", 0), InlineData("-o 1234 -g 4 -m 750", "data/new", 4321)]
     [InlineData("-g 2000 -m 2770", "data/new", 0), InlineData("-o 4321 -g 2000 -m 2770", "data", 4321)]
-    public async Task The_advice_to_root_leaves_a_secret_readable_for_the_user_of_the_data_folder(string owners, string data, int owner)
+    public async Task The_fix_suggested_to_root_keeps_a_secret_readable_by_the_servers_user(string owners, string data, int owner)
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["ssl.keyStore.password=secret", $"dataDir={_folder[data]}", "clientPort=2181"]);
         await Shell($"chmod 755 .; install -d {owners} data; chown {owner} zoo.cfg; chmod 604 zoo.cfg");
@@ -338,7 +338,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_advice_for_a_public_secret_keeps_the_group_of_a_volume()
+    public async Task The_suggested_fix_for_a_world_readable_secret_keeps_the_volumes_group()
     {
         var output = await Shell("echo a-secret-of-sufficient-length > secret; chown 1234:2000 secret; chmod 644 secret; touch file; "
             + $"! setpriv --groups 2000 '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir file "
@@ -347,7 +347,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task Root_hands_nothing_over_through_planted_links_and_folders()
+    public async Task Root_does_not_chown_files_through_links_or_directories_planted_by_another_user()
     {
         await Shell("install -d -o 1234 server; touch a b; ln -s ../a server/soft; ln b server/hard; "
             + "mkdir -m 1777 public; install -d -o 1234 public/planted; touch public/planted/c");
@@ -358,7 +358,7 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("1777", "770", "0 600"), InlineData("1777", "2777", "0 600"), InlineData("2777", "2770", "1234 660")]
-    public async Task The_group_of_a_folder_gets_files_in_a_volume_but_not_in_a_public_folder(string above, string mode, string expected)
+    public async Task Files_inherit_group_access_in_a_volume_but_not_under_a_sticky_directory(string above, string mode, string expected)
     {
         await Shell($"install -d -m {above} above; install -d -o 1234 -g 1234 -m {mode} above/data; "
             + "touch above/data/file; chmod 600 above/data/file");
@@ -367,7 +367,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task Root_does_not_serve_on_the_folder_of_a_user_below_a_public_one()
+    public async Task Root_rejects_another_users_data_directory_under_a_world_writable_parent()
     {
         await Shell("install -d -m 777 above; install -d -o 1234 -m 700 above/data");
         var refusal = Assert.Throws<StartRefusedException>(() => FolderAccess.Check(_folder["above/data"], "dataDir"));
@@ -377,7 +377,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task Root_does_not_serve_on_a_folder_whose_ACL_new_files_would_lack()
+    public async Task Root_rejects_a_data_directory_with_a_POSIX_ACL_but_no_default_ACL()
     {
         Tools.NeedKazoo();   // for its Python, because setfacl is seldom installed
         await Shell("mkdir -m 700 data");
@@ -407,7 +407,7 @@ public sealed class VolumeTests : IDisposable
     [Theory]
     [InlineData("planted", false), InlineData("planted/new/data", false), InlineData("chain", false), InlineData("dangling", false)]
     [InlineData("theirs/new", true), InlineData("home/up", true), InlineData("loop", true)]
-    public async Task A_link_of_another_user_may_lead_only_to_what_is_theirs(string path, bool isAccepted)
+    public async Task Another_users_symlink_is_followed_only_to_a_target_that_they_own(string path, bool isAccepted)
     {
         await Shell("mkdir private; install -d -o 1234 home; ln -s private planted; ln -s \"$PWD/home/../planted\" chain; "
             + "ln -s missing dangling; ln -s home theirs; ln -s ../private home/up; ln -s loop loop; "
@@ -420,7 +420,7 @@ public sealed class VolumeTests : IDisposable
     [InlineData("export planted --to home/copy", "planted is a link"), InlineData("set /a --file planted/key", "planted is a link")]
     [InlineData("serve --secureClientPort 1 --ssl.clientAuth none --ssl.keyStore.location planted/key", "planted is a link")]
     [InlineData("snapshot home --to home/copy", "zoo.cfg and its dataDir")]
-    public async Task A_command_follows_nothing_that_another_user_has_planted(string line, string refusal)
+    public async Task Commands_reject_symlinks_and_config_files_planted_by_another_user(string line, string refusal)
     {
         await Shell("mkdir private home; ln -s private planted; echo dataDir=private > home/zoo.cfg; chown -hR 1234 planted home");
         Assert.Contains(refusal, await Refusal(line), StringComparison.Ordinal);
@@ -428,7 +428,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_target_that_is_not_UTF8_is_not_taken_for_the_folder_of_the_links_owner()
+    public async Task A_symlink_target_that_is_not_UTF8_cannot_bypass_the_ownership_check()
     {
         await Shell(@"mkdir private; odd=$(printf '\377'); ln -s private ""$odd""; ln -s ""$odd"" planted; chown -h 1234 planted; "
             + @"install -d -o 1234 ""$(printf '\357\277\275')""");
@@ -438,7 +438,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_for_TLS_from_the_environment_is_no_planted_link()
+    public async Task A_TLS_file_from_the_environment_is_rejected_if_it_is_another_users_symlink()
     {
         var output = await Shell("touch private; ln -s private planted; chown -h 1234 planted; "
             + $"! QUORATE_TLS_CA=planted '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' ls 2>&1");
@@ -446,14 +446,14 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_local_ensemble_starts_no_configuration_of_another_user()
+    public async Task The_ensemble_command_rejects_a_zoo_cfg_owned_by_another_user()
     {
         await Shell("mkdir -p ensemble/member-1; echo tickTime=x > ensemble/member-1/zoo.cfg; chown -R 1234 ensemble");
         Assert.Contains("zoo.cfg is owned by another user", await Refusal("ensemble"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task The_advice_for_a_link_does_not_run_its_name()
+    public async Task The_suggested_command_for_a_symlink_is_safe_from_shell_injection()
     {
         File.CreateSymbolicLink(_folder["x;touch ran;'$(touch ran)"], "private");
         await Shell("mkdir private; ln -s x* planted; chown -h 1234 x*");
@@ -466,7 +466,7 @@ public sealed class VolumeTests : IDisposable
     /// A TOCTOU race: the attacker keeps swapping a directory and a symlink, so some swaps fall between a check and the use.
     /// </summary>
     [Fact]
-    public async Task A_link_that_is_planted_during_the_work_leads_to_no_file_of_others()
+    public async Task A_symlink_swapped_in_during_a_file_operation_cannot_redirect_it()
     {
         await Shell("mkdir private; echo secret > private/file; chmod 644 private/file; install -d -o 1234 home home/data; "
             + "ln -s ../private home/link; chown -h 1234 home/link");
@@ -499,7 +499,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_takes_no_settings_that_another_user_has_put_into_its_working_folder()
+    public async Task A_server_rejects_an_appsettings_json_owned_by_another_user()
     {
         await Shell("echo '{}' > appsettings.json; chown 1234 appsettings.json");
         Assert.Contains("appsettings.json is owned by another user", await Refusal("serve --tickTime x"), StringComparison.Ordinal);

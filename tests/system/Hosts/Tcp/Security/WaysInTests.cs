@@ -35,7 +35,7 @@ public sealed class WaysInTests : IDisposable
     [Theory]
     [InlineData("open", "*"), InlineData("open", "ruok"), InlineData("closed", "*"), InlineData("enforced", "*"), InlineData("tls", "*")]
     [InlineData("open", "")]
-    public async Task A_stranger_gets_what_the_table_says(string kind, string whitelist)
+    public async Task An_unauthenticated_client_sees_exactly_what_the_entry_points_table_lists(string kind, string whitelist)
     {
         await StoreZnodes();
         await using var server = await Start(kind, whitelist);
@@ -81,7 +81,7 @@ public sealed class WaysInTests : IDisposable
     }
 
     [Fact]
-    public async Task The_other_ways_in_the_table_show_nothing()
+    public async Task The_peer_port_and_the_control_socket_are_closed_to_unauthenticated_users()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "the socket gets the permissions of its folder");
         var others = Table()[^2..];
@@ -108,7 +108,7 @@ public sealed class WaysInTests : IDisposable
     [Theory]
     [InlineData("127.0.0.1", "10.0.0.1", false), InlineData("10.0.0.2", "10.0.0.1", false), InlineData("10.0.0.1", "10.0.0.1", true)]
     [InlineData("::", "10.0.0.1", true), InlineData("10.0.0.1", "127.0.0.1", true), InlineData("0.0.0.0", "fd00::1", false)]
-    public void The_HTTP_port_shows_no_data_on_an_address_without_the_port_for_clients(string clients, string http, bool shows) =>
+    public void HTTP_serves_no_data_on_a_network_address_where_the_client_port_is_closed(string clients, string http, bool shows) =>
         Assert.Equal(shows, new HttpCaller(new(), IPAddress.Parse(clients), IPAddress.Parse(http)).Refusal() is null);
 
     /// <summary>The znodes are ephemeral, since dump lists only those. Their session outlives the restart.</summary>

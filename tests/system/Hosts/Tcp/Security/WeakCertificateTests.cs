@@ -44,7 +44,7 @@ public sealed class WeakCertificateTests
     [Theory]
     [InlineData("1.3.132.0.6", true, Weak), InlineData("1.2.840.10045.3.1.1", true, Weak), InlineData("1.3.132.0.33", true, null)]
     [InlineData("1.2.840.10045.3.1.7", false, "depends on an issuer whose basicConstraints lack CA:true, or forbid a chain of this length")]
-    public void A_trusted_certificate_issues_others_only_as_an_authority_with_a_strong_key(string curve, bool isAuthority, string? fault)
+    public void A_trusted_certificate_can_issue_others_only_if_it_is_a_CA_with_a_strong_key(string curve, bool isAuthority, string? fault)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems have their own rules for weak keys");
         using var folder = new TempFolder();
@@ -70,7 +70,7 @@ public sealed class WeakCertificateTests
     [InlineData(X509KeyUsageFlags.NonRepudiation, false, false)]
     [InlineData(X509KeyUsageFlags.CrlSign, false, false)]
     [InlineData(X509KeyUsageFlags.NonRepudiation, true, true)]
-    public void A_certificate_that_may_not_sign_counts_only_if_it_is_in_the_trust_store(
+    public void A_certificate_without_digitalSignature_is_accepted_only_if_it_is_pinned(
         X509KeyUsageFlags usages, bool isPinned, bool isAccepted)
     {
         using var folder = new TempFolder();
