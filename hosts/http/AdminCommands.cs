@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// The commands of ZooKeeper's AdminServer that change nothing, as JSON with its names. Those that change something are refused, because
-/// the port has no authentication.
+/// The read-only commands of ZooKeeper's AdminServer, with the same JSON field names. Commands that modify state are rejected, because the
+/// port has no authentication.
 /// </summary>
 internal sealed class AdminCommands(ServerOptions options)
 {
@@ -22,7 +22,9 @@ internal sealed class AdminCommands(ServerOptions options)
     /// <summary>The commands that every caller may run: they show what the metrics show.</summary>
     private static readonly string[] Counters = ["dirs", "is_read_only", "monitor", "ruok", "server_stats", "stats", "watch_summary"];
 
-    /// <summary>The commands that show what is in /zookeeper/config. All others need their four-letter word.</summary>
+    /// <summary>
+    /// The commands that show the contents of /zookeeper/config. All others require their four-letter word to be whitelisted.
+    /// </summary>
     private static readonly string[] Members = ["leader", "voting_view"];
 
     /// <summary>Commands of ZooKeeper that change something, and what to use instead.</summary>
@@ -99,7 +101,7 @@ internal sealed class AdminCommands(ServerOptions options)
 
     private Command? Find(string name) => Array.Find(All, command => command.Names.Contains(name));
 
-    /// <summary>Makes an answer. As in ZooKeeper, its status is 200 with an error too.</summary>
+    /// <summary>Builds a response. As in ZooKeeper, errors also have status 200 by default.</summary>
     private static Page Answer(string name, string? error, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
         Page.Json(json =>
         {

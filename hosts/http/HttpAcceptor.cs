@@ -5,14 +5,21 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>Accepts connections for Kestrel, and closes one for too many reserved descriptors before it accepts the next.</summary>
-/// <remarks>Kestrel's own listener accepts a whole burst first. The runtime ends the process if it then needs a new thread.</remarks>
+/// <summary>
+/// Accepts connections for Kestrel. If too many of them use reserved file descriptors, closes one before accepting the next.
+/// </summary>
+/// <remarks>
+/// Kestrel's own listener accepts a whole burst first. With no descriptors left, the runtime aborts when it needs a new thread.
+/// </remarks>
 internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IConnectionListenerFactory, IConnectionListener
 {
     /// <summary>By default Kestrel reads a megabyte ahead for each caller that sends requests and does not read the pages.</summary>
     private readonly SocketConnectionContextFactory _connections = new(new() { MaxReadBufferSize = 32 << 10 }, NullLogger.Instance);
 
-    /// <summary>The latest connections with reserved descriptors. Without them, clients could make a probe restart the server.</summary>
+    /// <summary>
+    /// The latest connections that use reserved file descriptors. Without this allowance, clients could use up all descriptors and make the
+    /// liveness probe fail, which restarts the server.
+    /// </summary>
     private readonly FairSlots<Socket> _inReserve =
         new(Math.Max(1, FileDescriptors.Reserve(reservedDescriptors, FileDescriptors.Max ?? 0) / 16));
 

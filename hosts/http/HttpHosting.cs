@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Http;
 /// <summary>Adds the HTTP ports for operators, and the export of metrics, to an application that runs a server.</summary>
 internal static class HttpHosting
 {
-    /// <summary>Adds what the options of the server name. Call this after the server was added.</summary>
+    /// <summary>Adds the ports and the exporter that the options enable. Call this after adding the server.</summary>
     public static void AddHttpPorts(this IServiceCollection services, ServerOptions options)
     {
         // Each part is added by a method of its own, so that only the libraries of that part are loaded.

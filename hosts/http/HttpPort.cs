@@ -11,16 +11,16 @@ namespace Quorate.Hosts.Http;
 /// <summary>An open HTTP port. It has no encryption and no authentication, and answers only GET and HEAD.</summary>
 /// <remarks>
 /// Kestrel runs without a web host of its own: there are only a few pages, and the port should start fast. A port on a loopback address
-/// accepts only requests for this machine by name. Otherwise a web page from elsewhere could read it through the browser of an operator,
-/// with a host name that it lets point to this machine (DNS rebinding).
+/// accepts only requests whose Host header names this machine. Otherwise a web page from elsewhere could read it through the browser of an
+/// operator, with a host name that resolves to this machine (DNS rebinding).
 /// </remarks>
 internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 {
-    /// <summary>Only the page's own files run or are shown. What clients have written into znodes stays text.</summary>
+    /// <summary>Allows only the console's own scripts, styles and images, so that znode data is never executed.</summary>
     private const string ContentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
         + "img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-    /// <summary>The bytes of a write, which Kestrel copies. Pages up to this size are always sent.</summary>
+    /// <summary>The chunk size for response writes, which Kestrel copies. Pages up to this size are exempt from the memory limit.</summary>
     private const int WriteBytes = 64 << 10;
 
     private readonly Func<HttpRequest, Task<Page>> _find;
@@ -122,7 +122,10 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
             await response.Body.WriteAsync(page.Body.Slice(sent, Math.Min(WriteBytes, page.Body.Length - sent)), context.RequestAborted);
     }
 
-    /// <summary>Serves a connection. At the limit an old one is closed: after refused probes, Kubernetes ends the server.</summary>
+    /// <summary>
+    /// Serves a connection. At the limit, evicts an old connection rather than rejecting the new one, because Kubernetes kills a server
+    /// whose probes fail.
+    /// </summary>
     private async Task Serve(ConnectionContext connection, ConnectionDelegate next, Limits limits)
     {
         var evicted = _slots.Take(connection, ((IPEndPoint)connection.RemoteEndPoint!).Address);

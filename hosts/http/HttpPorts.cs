@@ -11,7 +11,7 @@ namespace Quorate.Hosts.Http;
 /// </summary>
 internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILogger<HttpPorts> log) : IHostedLifecycleService, IDisposable
 {
-    /// <summary>Not ZooKeeper's 8080: a port that nobody has asked for must not take that one from a developer's own programs.</summary>
+    /// <summary>Not ZooKeeper's 8080: the console opens by default, and must not take that port from a developer's own programs.</summary>
     private const int ConsolePort = 2170;
 
     private readonly OperatorPages _pages = new(options, server);
@@ -41,7 +41,8 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
 
     /// <inheritdoc/>
     /// <remarks>
-    /// A ZooKeeper that the server follows has these ports, too. After a takeover, a port that is in use must not end the only service.
+    /// Before a takeover, the ZooKeeper being followed holds these ports. Afterwards this is the only service, so a port that is still in
+    /// use must not stop it.
     /// </remarks>
     public Task StartedAsync(CancellationToken cancellationToken)
     {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>What a command lists, as JSON. Beyond the limits for four-letter words, the rest is left out.</summary>
+/// <summary>Writes a command's listing as JSON, truncated at the same limits as the four-letter words.</summary>
 /// <param name="json">Receives connections.</param>
 /// <param name="options">The options of the server.</param>
 /// <param name="server">The server. Only paths that all its clients may read are listed.</param>
@@ -17,7 +17,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
 
     public bool IsFull => _lines >= options.Limits.ListingLines || _bytes > options.Limits.ListingBytes;
 
-    /// <summary>Writes a connection at once.</summary>
+    /// <summary>Writes a connection immediately, without buffering.</summary>
     public void Connection(in ConnectionView connection)
     {
         if (!TryReserveLine(connection.Endpoint.Length))
@@ -62,7 +62,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
 
     public void LeaveOut(int count) => _isCut |= count > 0;
 
-    /// <summary>Says after a list that it is incomplete, if it is.</summary>
+    /// <summary>Writes the truncation flag after an incomplete list.</summary>
     public void WriteCut(string name)
     {
         if (_isCut)

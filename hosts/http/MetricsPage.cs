@@ -139,7 +139,7 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
             GC.GetTotalPauseDuration().TotalSeconds);
     }
 
-    /// <summary>Returns the free space and the size of the fuller disk; nothing if the system does not tell them.</summary>
+    /// <summary>Returns the free space and the size of the fuller disk; empty if the OS does not report them.</summary>
     private static long[] SpaceOf(ServerOptions options) => DiskErrors.ReadOr<long[]>([], () =>
     {
         var drive = ((string[])[options.DataLogDir ?? options.DataDir, options.DataDir])

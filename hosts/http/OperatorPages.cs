@@ -8,7 +8,7 @@ namespace Quorate.Hosts.Http;
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores have no wait handle, so there is nothing to free.")]
 internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 {
-    /// <summary>The reason names files, and every caller gets the health.</summary>
+    /// <summary>Omits the detailed reason, which contains file names, because anyone can read the health endpoints.</summary>
     private const string NotAMember = "The server is not a member of the cluster. Run quorate status for next steps.";
     private const string Failed = "The server has failed. See its log for the cause.";
 
@@ -39,7 +39,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             case "/readyz":
                 return await Ask(Readiness, ended => ended ? Ended() : Unavailable("The server is starting."));
         }
-        // These commands show no more than the pages above, and monitors ask for them under any name.
+        // These commands show no more than the pages above, and monitors may use any host name.
         var isMonitoring = _monitoringPaths.Contains(path);
         if (hasCommands && !isMonitoring && !IsOwnName(request.Host.Host))
             return Page.Text(
@@ -76,13 +76,13 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         return new(options, server.PlainClients, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local);
     }
 
-    /// <summary>Returns whether a name cannot be that of another web site, which lets it point to this machine (DNS rebinding).</summary>
+    /// <summary>Returns whether a host name is safe from DNS rebinding, because no other website can own it.</summary>
     private bool IsOwnName(string host) =>
         !host.Contains('.', StringComparison.Ordinal) || IPAddress.TryParse(host, out _)
         || options.Http!.HostNames.Append(options.Http.Admin?.Host).Append(options.Peers?.Listen.Host)
             .Contains(host, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Returns the data for the web console; null if the path is another.</summary>
+    /// <summary>Returns the data for the web console; null for any other path.</summary>
     private async Task<Page?> FindData(string path, IQueryCollection query, HttpCaller caller, CancellationToken gone)
     {
         const string Znode = "/api/znode/";
@@ -147,7 +147,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     private static TOrder OrderOf<TOrder>(IQueryCollection query) where TOrder : struct, Enum =>
         Enum.TryParse(query["by"].ToString(), ignoreCase: true, out TOrder order) ? order : default;
 
-    /// <summary>Reads an id such as 0x1a. Returns null without a text, and no session for a text that is no id.</summary>
+    /// <summary>Parses a session id such as 0x1a. Returns null for null, and <c>SessionId.None</c> for invalid text.</summary>
     private static SessionId? SessionOf(string? text) => text switch
     {
         null => null,
@@ -158,7 +158,10 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     private Task<Page> AskInTurn(Func<Server, Page> read, Func<bool, Page> without, CancellationToken gone) =>
         InTurn(_turn, () => Ask(read, without), gone);
 
-    /// <summary>Makes a page that can be large, unless its caller goes first. Health and status wait for one such page at most.</summary>
+    /// <summary>
+    /// Builds potentially large pages one at a time, so that health and status requests wait for at most one. Skips the page if its client
+    /// disconnects while queued.
+    /// </summary>
     private static async Task<Page> InTurn(SemaphoreSlim turns, Func<Task<Page>> make, CancellationToken gone)
     {
         var turn = turns.WaitAsync(gone);

@@ -18,7 +18,7 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
     public static Page Text(int status, string text) =>
         new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(PrintableText.Escape(text, keepsLines: true) + "\n"));
 
-    /// <summary>Creates a page from the content of a file, and closes that. The name gives the content type.</summary>
+    /// <summary>Creates a page from the content of a file, and closes the stream. The name gives the content type.</summary>
     public static Page OfFile(string name, Stream content)
     {
         using var bytes = new MemoryStream();

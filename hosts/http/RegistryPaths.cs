@@ -5,7 +5,9 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>The signs by which the web console recognizes services. A server is not told where the registries of its clients are.</summary>
+/// <summary>
+/// The heuristics by which the web console recognizes services. A server does not know where clients keep their registries.
+/// </summary>
 internal static class RegistryPaths
 {
     private static readonly byte[] DefaultRoot = Encoding.UTF8.GetBytes(ServiceRegistry.DefaultRoot);
@@ -19,7 +21,7 @@ internal static class RegistryPaths
         return slot != Tree.Root && tree.PathOf(tree.ParentOf(slot)).SequenceEqual(DefaultRoot);
     }
 
-    /// <summary>Returns whether a znode is a child of such a service, which its callers read as an instance.</summary>
+    /// <summary>Returns whether a znode is a child of a service in a default root. Clients treat every such child as an instance.</summary>
     public static bool IsInService(Tree tree, int slot) => slot != Tree.Root && IsService(tree, tree.ParentOf(slot));
 
     /// <summary>Returns whether an ephemeral znode looks like an instance, wherever it is. It reads path and data.</summary>
@@ -33,7 +35,7 @@ internal static class RegistryPaths
         return hasJsonAddress || hasPlainAddress || LayoutOf(tree, slot) == ServiceLayout.Dubbo;
     }
 
-    /// <summary>Returns the layout with which to decode an instance. That of Quorate reads the entries of Curator too.</summary>
+    /// <summary>Returns the layout with which to decode an instance. Quorate's layout also reads Curator's entries.</summary>
     public static ServiceLayout LayoutOf(Tree tree, int slot)
     {
         var isProvider = tree.PathOf(tree.ParentOf(slot)).EndsWith("/providers"u8) && tree.NameOf(slot).IndexOf("%3A%2F%2F"u8) > 0;

@@ -8,7 +8,7 @@ namespace Quorate.Hosts.Http;
 
 /// <summary>A scan that counts the instances of each service. It decodes them with the code of the .NET client.</summary>
 /// <remarks>The kernel thread only copies znodes. <see cref="Decode"/> must follow each portion, on another thread.</remarks>
-/// <param name="only">The path of the only service that is wanted, with its instances; null for all services, without them.</param>
+/// <param name="only">The path of a single service to list with its instances; null to list all services without instances.</param>
 /// <param name="seesAll">Whether the caller may read every znode.</param>
 internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ?? "/", seesAll)
 {
@@ -90,7 +90,7 @@ internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ??
         return bytes;
     }
 
-    /// <summary>Finds or adds a service; returns null if it is not wanted, or if there is no room.</summary>
+    /// <summary>Finds or adds a service; returns null if it is filtered out, or if the list is full.</summary>
     private Service? ServiceAt(string path)
     {
         if (only is not null && path != only)

@@ -13,7 +13,9 @@ internal sealed class ZnodePages(ServerOptions options)
     private const int ChildrenMax = 500;
     private const int DataBytesMax = 64 << 10;
 
-    /// <summary>The bytes of the names, paths and data in a list. A name can have a megabyte, and JSON can take six times that.</summary>
+    /// <summary>
+    /// The byte limit for the names, paths and data in a list. A name can be a megabyte long, and six times that when JSON-escaped.
+    /// </summary>
     public const int ListBytesMax = 1 << 20;
 
     /// <summary>Returns a znode: its data, Stat, access control list and children.</summary>
@@ -78,7 +80,7 @@ internal sealed class ZnodePages(ServerOptions options)
         json.WriteEndArray();
     });
 
-    /// <summary>Returns up to a number of the first bytes of data.</summary>
+    /// <summary>Truncates data to at most <paramref name="max"/> bytes, without splitting a UTF-8 character.</summary>
     public static ReadOnlySpan<byte> Beginning(ReadOnlySpan<byte> data, int max)
     {
         var part = data[..Math.Min(data.Length, max)];
@@ -88,7 +90,7 @@ internal sealed class ZnodePages(ServerOptions options)
         return part;
     }
 
-    /// <summary>Writes data as text if they are UTF-8, and otherwise in Base64.</summary>
+    /// <summary>Writes data as text if it is UTF-8, and otherwise in Base64.</summary>
     public static void WriteData(Utf8JsonWriter json, ReadOnlySpan<byte> part)
     {
         if (Utf8.IsValid(part))

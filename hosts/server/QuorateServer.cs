@@ -43,22 +43,22 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>Gets the reason the server failed, or <see langword="null"/> if it has not failed.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
+    /// <summary>The listen address of the plaintext client port; null while it is not open.</summary>
     internal IPAddress? PlainClients => _listeners?.PlainClients;
 
-    /// <summary>Whether a port for clients is not open, as while a member waits for its name.</summary>
+    /// <summary>Whether a client port is not open, for example while a member waits for its host name to resolve.</summary>
     internal bool LacksClientPort => _listeners is null or { BoundClients: "" } or { BoundSecureClients: "" };
 
     /// <summary>The HTTP ports, whose problems the server reports. Add them before the start.</summary>
     internal List<RebindableListener> HttpListeners { get; } = [];
 
-    /// <summary>The queries of operators; null before the start.</summary>
+    /// <summary>Runs admin queries on the kernel thread; null before startup.</summary>
     internal KernelQueries? Queries { get; private set; }
 
-    /// <summary>What operators ask for; null before the start.</summary>
+    /// <summary>Answers admin commands; null before startup.</summary>
     internal OperatorQueries? Operators { get; private set; }
 
-    /// <summary>Its certificates, secrets and lists of users; null before the start.</summary>
+    /// <summary>Reloads certificates, secrets and user lists; null before startup.</summary>
     internal FileReloader? Files { get; private set; }
 
     /// <summary>The problems that threaten its data.</summary>
@@ -107,7 +107,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)
             HostLog.Message(log, note.Level, note.Text);
-        await WaitForOwnMachine(cancellationToken);   // with the folder locked, so that commands find the server starting
+        await WaitForOwnMachine(cancellationToken);   // after locking the directory, so that commands see that the server is starting
         var poller = OperatingSystem.IsLinux() ? new SocketPoller() : null;
         _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, ProcessMemory.Available / 32), poller);
         _connectionLimiter = new(options.Limits.ConnectionsPerAddress, options.Limits.Connections);
@@ -183,7 +183,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _ = Watch(_kernel);
     }
 
-    /// <summary>Waits while the names give this machine to another member. Pods often get each other's former addresses.</summary>
+    /// <summary>Waits while DNS says that this machine is another member. Pods often reuse each other's IP addresses.</summary>
     private async Task WaitForOwnMachine(CancellationToken cancellationToken)
     {
         for (var waits = false; ; waits = true)

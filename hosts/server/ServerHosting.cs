@@ -13,7 +13,7 @@ public static class ServerHosting
     /// <exception cref="StartRefusedException">The configuration is invalid.</exception>
     public static IHostApplicationBuilder AddQuorateServer(this IHostApplicationBuilder builder)
     {
-        // An application does not take the place of a ZooKeeper, so the options for a JVM in its environment are those of other programs.
+        // An embedded server does not replace a ZooKeeper, so any JVM options in its environment are meant for other programs.
         var variables = Environment.GetEnvironmentVariables();
         foreach (var name in JvmOptions.Variables)
             variables.Remove(name);

@@ -1,9 +1,9 @@
-// Reads what the server tells under api/.
+// Fetches JSON from the server's api/ endpoints.
 
-/** The system accepts connections also for a server that hangs, so a request needs an end. In milliseconds. */
+/** In milliseconds. The OS accepts connections even for a hung server, so requests need a timeout. */
 const requestTimeout = 60_000;
 
-/** An answer other than the data, with its HTTP status and the server's explanation. */
+/** An error response, with its HTTP status and the server's explanation. */
 export class Refusal extends Error {
   constructor(status, message) {
     super(message);

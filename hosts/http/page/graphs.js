@@ -46,7 +46,7 @@ function between(last, now, kind) {
 
 export const graphCards = () => tag('div.columns', graphs.map(graph => card(graph.title, graph.aside, tag('div.plot', { id: graph.id }))));
 
-/** Draws the graphs that have a place on the present page. */
+/** Draws the graphs that have a container on the current page. */
 export function drawGraphs() {
   for (const graph of graphs) {
     const place = document.getElementById(graph.id);

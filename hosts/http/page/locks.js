@@ -1,4 +1,4 @@
-// The locks and elections that the ephemeral znodes show.
+// Infers locks and elections from the ephemeral znodes.
 
 import {
   badge, card, contains, count, dateOf, heading, hiddenNote, link, nameOf, notice, parentOf, search, sessionLink, table, tag, toolbar,
@@ -10,10 +10,10 @@ export const locks = { load: read => read('ephemerals'), view };
 const contender = /(latch-|lock-|lease-|__READ__|__WRIT__|__lock__|__rlock__)-?\d{10,11}$/;
 const kinds = { 'latch-': 'election', 'lock-': 'lock', 'lease-': 'semaphore', '__lock__': 'lock' };
 
-/** Other programs name their sequential znodes as they like. A longer number, such as a time, counts only if zeros pad its end. */
+/** Matches sequential znodes with any prefix. A longer number may be a timestamp, so it counts only if it ends in a zero-padded counter. */
 const sequential = /(^|\D)\d{10}$|0000\d{6}$/;
 
-/** The names of single ephemerals that elect: /controller of Kafka, /hbase/master, ActiveStandbyElectorLock of Hadoop. */
+/** The names of single ephemerals used for leader election: /controller of Kafka, /hbase/master, ActiveStandbyElectorLock of Hadoop. */
 const leaderName = /leader|master|controller|primary|elect/i;
 
 /**

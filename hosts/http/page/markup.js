@@ -70,7 +70,7 @@ export const escaped = path => path.split('/').map(encodeURIComponent).join('/')
 export const link = (page, path, text = path) => tag('a', { href: `#/${page}${escaped(path)}` }, text);
 export const sessionLink = id => tag('code', link('sessions', `/${id}`, id));
 
-/** Returns the address of the present page with another value of a parameter. */
+/** Returns the current page's URL with one query parameter changed. */
 export function addressWith(name, value) {
   const [place, parameters] = location.hash.split('?');
   const query = new URLSearchParams(parameters);
@@ -92,7 +92,7 @@ export const search = (label, value) => tag('input', { id: 'search', type: 'sear
 export const choice = (name, chosen, labels) => tag('div.choice', Object.entries(labels).map(([value, label]) =>
   tag('a', { href: addressWith(name, value), 'aria-current': value === chosen }, label)));
 
-/** Says that a list lacks what the ACLs hide. */
+/** Warns that ACLs hide some of a list's entries. */
 export const hiddenNote = list => list.hasHidden
   && footnote('Znodes with restricted read access are omitted, so this list may be incomplete. Use the quorate command to read them.');
 

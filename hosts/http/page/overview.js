@@ -4,7 +4,7 @@ import { graphCards, traffic } from './graphs.js';
 import { badge, bar, bytes, card, count, dateOf, footnote, number, table, tag } from './markup.js';
 import { explain } from './refusals.js';
 
-/** From this share on, quorate status reports that a limit is near. */
+/** The fraction of a limit at which quorate status starts to warn. */
 const near = 0.8;
 
 const budgets = {

@@ -17,7 +17,7 @@ const time = document.getElementById('time');
 const problem = document.getElementById('problem');   // read aloud when it changes, unlike the time
 const refreshEvery = 2000, typingPause = 250;
 
-/** The pause after a reading is at least this many times its duration, so that an open page costs a large server little. */
+/** The pause after a refresh is at least this many times its duration, so that an open page costs a large server little. */
 const restFactor = 10, restMax = 30_000;
 
 let place, data, refusal;
@@ -61,7 +61,7 @@ function draw() {
   drawStaleness();
 }
 
-/** The last data stay while the server is away, but must not look current. */
+/** Keeps the last data visible while the server is unreachable, but marks it as stale. */
 function drawStaleness() {
   const reason = data && (traffic.refusal ?? refusal);
   const text = reason ? `${reason.message} The data shown is out of date.` : '';
@@ -70,7 +70,7 @@ function drawStaleness() {
   document.body.classList.toggle('stale', Boolean(reason));
 }
 
-/** Gives up the present reading, which also ends its scan at the server. */
+/** Aborts the current request, which also cancels its scan on the server. */
 function stop() {
   clearTimeout(timer);
   reading.abort();

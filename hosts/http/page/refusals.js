@@ -1,11 +1,11 @@
-// What a page shows in place of data that the server does not give.
+// The explanation that a page shows when the server returns an error.
 
 import { traffic } from './graphs.js';
 import { link, parentOf, tag } from './markup.js';
 
 const panel = (title, ...content) => tag('section.card.explanation', tag('h1', title), content);
 
-/** A path comes from a client. It is put into a command only if a shell would take it as it is. */
+/** Paths are untrusted, so they appear in a suggested command only if they need no shell quoting. */
 const argument = path => /^[\w/.-]+$/.test(path) ? path : 'PATH';
 
 function commandFor({ name, path }) {

@@ -41,7 +41,7 @@ function healthOf(service) {
 
 const countsOf = (service, some) => some.filter(state => service[state]).map(state => `${number(service[state])} ${states[state].label}`);
 
-/** Returns a mark for each instance. In a large service a mark stands for several, and each state that occurs keeps one. */
+/** Returns a mark for each instance. In a large service a mark stands for several, and every state present gets at least one. */
 function marksOf(service) {
   const instancesPerMark = Math.max(1, totalOf(service) / marksMax);
   return tag('span.marks', order.toReversed().map(state =>

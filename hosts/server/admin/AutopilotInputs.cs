@@ -2,7 +2,9 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>What the autopilot needs from its host: the file of wanted members, and which servers answer at their addresses.</summary>
+/// <summary>
+/// Supplies the autopilot's inputs: the desired members from the file, and which servers are reachable at their addresses.
+/// </summary>
 internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<QueuedInput> mailbox, ILogger log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -15,7 +17,7 @@ internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<Que
     /// <summary>Why the file could not be used at the last read; null if it could, or if there is none.</summary>
     public Problem? Problem { get; private set; }
 
-    /// <summary>Gives the kernel both each second, until it has ended.</summary>
+    /// <summary>Sends both inputs to the kernel every second, until the kernel stops.</summary>
     public async Task Run(Task kernelEnded)
     {
         while (!kernelEnded.IsCompleted)
@@ -40,7 +42,7 @@ internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<Que
             LastRead = await read;
             Problem = null;
         }
-        catch (Exception e)   // no content of the file may end the watch over it
+        catch (Exception e)   // a malformed file must never stop the polling
         {
             var problem = EnsembleRules.MembersFileUnusable(e.Message);
             if (problem.Text != Problem?.Text)

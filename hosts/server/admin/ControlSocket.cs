@@ -105,7 +105,7 @@ internal sealed class ControlSocket : IDisposable
 
     private void Listen()
     {
-        _socket?.Dispose();   // first, because it deletes the file under its name
+        _socket?.Dispose();   // before binding, because disposal deletes the socket file
         _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         _socket.Bind(_path.Endpoint);
         PrivateFiles.Restrict(Path);
@@ -160,7 +160,7 @@ internal sealed class ControlSocket : IDisposable
                 case var words:
                     var reply = Reply(words);
                     await ((Task)reply).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                    // The caller takes a connection that ends without a reply for the end of the server.
+                    // Reply even on failure: the caller treats a close without a reply as a server shutdown.
                     await Send(stream, reply.Exception?.InnerException is { } failure and not ServerEndedException
                         ? $"failed The server is running but could not respond: {failure.Message}" : await reply, over);
                     break;
@@ -200,7 +200,7 @@ internal sealed class ControlSocket : IDisposable
         return "ready";
     }
 
-    /// <summary>Serves the connection as one of a ZooKeeper client, until it ends.</summary>
+    /// <summary>Serves the connection as a ZooKeeper client connection until it closes.</summary>
     private async Task ServeClient(Socket caller)
     {
         var identity = new Arena(64);
@@ -255,7 +255,7 @@ internal sealed class ControlSocket : IDisposable
         : news.Failure is { } failure ? $"failed {failure}"
         : news.Lag is { } lag ? string.Create(CultureInfo.InvariantCulture, $"lag {lag}") : "no leader";
 
-    /// <summary>Waits until the client disconnects. It sends nothing more, so any end of this read is the end of the connection.</summary>
+    /// <summary>Waits until the client disconnects. It sends nothing more, so the read completes only when the connection closes.</summary>
     private static async Task WaitForDisconnect(StreamReader reader, CancellationTokenSource gone)
     {
         await ((Task)reader.ReadLineAsync(gone.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

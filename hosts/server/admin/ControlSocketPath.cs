@@ -2,8 +2,8 @@ namespace Quorate.Hosts.Embedded;
 
 /// <summary>The path of the control socket: in the data folder, so only users with access to that folder can connect.</summary>
 /// <remarks>
-/// The system limits the path of a socket to about a hundred bytes. On Linux a longer path is reached through an open folder. Elsewhere the
-/// socket cannot be used, and <see cref="TooLong"/> is the message.
+/// The system limits the path of a socket to about a hundred bytes. On Linux a longer path is reached through a directory handle. Elsewhere
+/// the socket cannot be used, and <see cref="TooLong"/> is the message.
 /// </remarks>
 /// <param name="Path">The file of the socket.</param>
 /// <param name="Endpoint">The endpoint of the socket, valid until this object is disposed.</param>

@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// Reads certificates and secrets again when their files have changed. Lets connections check whether their credentials still count.
-/// Warns before a certificate expires.
+/// Reloads certificates and secrets when their files change, and makes connections revalidate their credentials. Warns before a certificate
+/// expires.
 /// </summary>
 internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log, Predicate<Reloadable>? isSuperseded = null) : IDisposable
 {
@@ -13,7 +13,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), WarningInterval = TimeSpan.FromDays(1);
 
-    private readonly ConcurrentDictionary<Reloadable, Task> _late = [];   // the last read of a value that did not end in time
+    private readonly ConcurrentDictionary<Reloadable, Task> _late = [];   // each value's last read that timed out
     private readonly BlockingCollection<bool> _requests = new(boundedCapacity: 1);
     private volatile bool _isDisposed;
 
@@ -72,7 +72,9 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
             value.BeginRound();
     }
 
-    /// <summary>Reads the files that have changed, without checking existing connections. Only a request reads unwatched ones.</summary>
+    /// <summary>
+    /// Reads the files that have changed, without checking existing connections. Unwatched files are read only on request.
+    /// </summary>
     /// <remarks>Each value is read on a thread of its own, so that a file system that hangs does not hold up the others.</remarks>
     public void ReadChanged(bool isRequested)
     {

@@ -17,10 +17,10 @@ internal sealed class HostReporter(
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private long? _free = FreeBytes(folder);   // when the folders could last be examined
+    private long? _free = FreeBytes(folder);   // from the last successful check of the directories
     private volatile bool _cannotWrite;
     private byte[] _described = [];
-    private HostStatus _examined = new(null, null, []);   // by the last examination that has ended
+    private HostStatus _examined = new(null, null, []);   // the result of the last completed check
     private HostStatus? _status;   // for other members; null if there are none
     private bool _isExamining;
 
@@ -47,7 +47,9 @@ internal sealed class HostReporter(
         }
     }
 
-    /// <summary>Returns the report for other members. One that the kernel would drop for its size is cut down, and says so.</summary>
+    /// <summary>
+    /// Serializes the report for other members. If it exceeds the kernel's size limit, drops details or reports that it was too long.
+    /// </summary>
     public static byte[] Serialize(HostStatus status)
     {
         var report = JsonSerializer.SerializeToUtf8Bytes(status, ControlJson.Default.HostStatus);
@@ -58,7 +60,7 @@ internal sealed class HostReporter(
         return Serialize(new(status.FreeBytes, status.CertificateExpires, [HostRules.ReportTooLong()], CannotCreate: status.IsStuck()));
     }
 
-    /// <summary>Adds how this server reaches the other members at present.</summary>
+    /// <summary>Adds the current state of this server's connections to the other members.</summary>
     public HostStatus WithContacts(HostStatus status) => status with { Contacts = links?.Contacts(), Attempts = links?.Attempts() };
 
     public static StateSize LimitsOf(ServerOptions of) => StateSize.Of(ReplicatedLimits.Of(of.Limits));
@@ -67,7 +69,7 @@ internal sealed class HostReporter(
     public static ClientLoad? ClientLoadOf(Server server) =>
         server.ClientBudget?.Usage is { } usage ? new(usage.Lasting, usage.Limit) : null;
 
-    /// <summary>Looks up the hosts of the ports for the next <see cref="Examine"/>. It lasts as long as the name servers take.</summary>
+    /// <summary>Looks up the ports' host names for the next <see cref="Examine"/>. It has no timeout of its own.</summary>
     public Task CheckNames() => Task.WhenAll(ports.Select(static port => port.CheckName()));
 
     /// <summary>Examines the disks, the certificates and the ports. It may block.</summary>
@@ -79,13 +81,15 @@ internal sealed class HostReporter(
         {
             return ExamineAll();
         }
-        catch (Exception e)   // otherwise the reports would end, and other members would see the last one for ever
+        catch (Exception e)   // otherwise reporting would stop, and other members would see a stale report forever
         {
             return new(_free, files.FirstExpiry, [DiskRules.NotExamined(e.Message)]);
         }
     }
 
-    /// <summary>Tests the disks until the kernel has ended. Gives a member's kernel a report at once, and each time it changes.</summary>
+    /// <summary>
+    /// Checks the disks periodically until the kernel stops. On a member, sends the kernel a report immediately and after each change.
+    /// </summary>
     /// <remarks>A single server sends no reports. It examines its disks only for the alarm.</remarks>
     public void Start(Task kernelEnded)
     {
@@ -204,7 +208,9 @@ internal sealed class HostReporter(
 
     private static string[] PathsOf(DataFolder folder) => folder.LogPath == folder.Path ? [folder.Path] : [folder.Path, folder.LogPath];
 
-    /// <summary>Adds the servers that call this one and are no members. They may call no other member.</summary>
+    /// <summary>
+    /// Adds client load, degraded links, and the non-members that connect to this server, which other members may never see.
+    /// </summary>
     private HostStatus? WithFactsOfKernel(HostStatus status)
     {
         try
@@ -265,7 +271,7 @@ internal sealed class HostReporter(
         return folder.FindLost() is { } loss ? DiskRules.FolderLost(loss) : null;
     }
 
-    /// <summary>Finds what a server with open files does not notice until it needs a new file.</summary>
+    /// <summary>Finds problems that would otherwise go unnoticed until the server has to create a file.</summary>
     private Problem? FindObstacle()
     {
         if (FindRefusalOfFolders() is { } refusal)
@@ -283,7 +289,7 @@ internal sealed class HostReporter(
         return obstacle is null ? null : DiskRules.FolderUnusable(obstacle);
     }
 
-    /// <summary>Says why a start would refuse the folders; null if it would not.</summary>
+    /// <summary>Returns why startup would reject the directories; null if it would accept them.</summary>
     private string? FindRefusalOfFolders()
     {
         try
@@ -301,7 +307,7 @@ internal sealed class HostReporter(
         }
     }
 
-    /// <summary>Finds what a server does not notice until it starts again.</summary>
+    /// <summary>Finds problems that would otherwise go unnoticed until the next restart.</summary>
     private Problem? FindCorruption()
     {
         if (disk.FindReplaced() is { } replaced)

@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>Answers the commands of an operator on this machine.</summary>
 internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, StatusCollector collector)
 {
-    /// <summary>The most rows of a ranking.</summary>
+    /// <summary>The maximum number of rows in a ranking.</summary>
     public const int RankedMax = 1000;
 
     private const string ReadMetric = "readlatency", WriteMetric = "updatelatency";
@@ -43,7 +43,7 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
     public Task<bool> Serves() => queries.Ask(static server =>
         server is { State: ServerState.Serving, ServesReads: true, IsJoiner: false, Admin.Mode: not "read-only" });
 
-    /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
+    /// <summary>Asks the cluster to stop all writes. Returns whether this member has applied the stop.</summary>
     public Task<bool> StopWrites()
     {
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.StopWrites));
@@ -75,7 +75,9 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
         }
     }
 
-    /// <summary>Says why no snapshot can be written. The attempt would make the disk refuse all further writes.</summary>
+    /// <summary>
+    /// Returns an error if the data directory has moved. Attempting a snapshot then would fail and block all further disk writes.
+    /// </summary>
     public string? FindMovedFolder() => Directory.Exists(folder.Path) ? null : folder.FindLost();
 
     private async Task Run(IScan scan)

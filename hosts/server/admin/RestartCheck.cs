@@ -54,7 +54,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         {
             return options.ReadAgain is { } read && !Equals(SourceIn(options), SourceIn(read()));
         }
-        catch (Exception)   // no edit of the configuration may end the watch over the files, or the process
+        catch (Exception)   // a broken configuration must not stop the file watcher or crash the process
         {
             return false;
         }
@@ -71,7 +71,9 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     }
 
     /// <summary>Checks that the configuration fits the machine, the member list and the links, if any. It may block.</summary>
-    /// <returns>The problem that its peer port would leave an address that members use, which may be planned; otherwise null.</returns>
+    /// <returns>
+    /// A problem if the peer port would move away from an address that members use, which may be intended; otherwise null.
+    /// </returns>
     /// <exception cref="StartRefusedException">The server would not start, or the other members would refuse it.</exception>
     public Problem? Verify(PeerLinks? links, params IEnumerable<MemberStatus> others)
     {
@@ -81,7 +83,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return null;
 
-        // The same change on all members is no way out: they may refuse each other for the same reason.
+        // Making the same change on all members may not help: they may reject each other for the same reason.
         if (FindRefusedCredential(links, before, after, others) is { } fault)
             throw new StartRefusedException($"With the new configuration, the other members would reject this server: {fault}. "
                 + "Undo the change, or fix the cause. To roll out a change to all members, see hosts/docs/operating/security.md.");
@@ -90,7 +92,10 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         return FindMovedPeerPort(links, changed);
     }
 
-    /// <summary>Returns the server lines with new addresses that a restart would use. It uses none while the list sets them.</summary>
+    /// <summary>
+    /// Returns the server lines with new addresses that a restart would use. They are ignored while the member list determines the
+    /// addresses.
+    /// </summary>
     public IEnumerable<EnsembleMember> LinesToProbe(Func<ServerId, bool> isLinked)
     {
         if (list is { IsReconfigured: true } && WouldBeForeign(list))
@@ -147,13 +152,13 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
     private static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
 
-    /// <summary>Tries changed settings of TLS with the connected members.</summary>
+    /// <summary>Tests changed TLS settings against the connected members.</summary>
     private static void VerifyTlsWithMembers(PeerLinks links, PeerOptions before, PeerOptions after)
     {
         if (after.Tls is null || after.DialsPlain)
             return;
 
-        // Files that are not watched may have changed under their names.
+        // Unwatched files may have new contents even though their paths are unchanged.
         var mayDiffer = before.Tls?.WatchesFiles == false || !Demands(before).Equals(Demands(after));
         if (!mayDiffer)
             return;
@@ -189,14 +194,14 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
                 + $"but only {Wording.Bytes(free)} is free. Lower preAllocSize (in kilobytes).");
     }
 
-    /// <summary>Returns the addresses that would change, with what their hosts lead to.</summary>
+    /// <summary>Checks and returns the listen addresses that would change, with their hosts resolved.</summary>
     private ListenAddress[] VerifyAddresses(bool hasRemoteMembers)
     {
         var bound = MemberListPorts.All(now, list);
         var wanted = MemberListPorts.All(next, list);
         ListenAddress.RefuseShared(wanted);
 
-        // Each name once, and all at the same time: behind a dead name server, a lookup takes half of the time that this check has.
+        // Resolve each name once, in parallel: if the DNS server is down, one lookup takes half of this check's timeout.
         var lookups = Task.WhenAll(wanted.Where(address => !IsBound(address)).Select(LookUp));
         var isAsStarted = next.Settings.Id == now.Settings.Id && next.Settings.Ensemble.All(it => HasAddress(now.Settings.Ensemble, it));
         if (!isAsStarted && WrongId.Find(next) is { } wrongId)
@@ -251,7 +256,9 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             throw new StartRefusedException(refusal.ToString());
     }
 
-    /// <remarks>No probe shows this: a line with 0.0.0.0 has no address, and a server on all addresses answers at each.</remarks>
+    /// <remarks>
+    /// Probing cannot detect this: a 0.0.0.0 line has no address to probe, and a server bound to all addresses answers on any of them.
+    /// </remarks>
     private Problem? FindMovedPeerPort(PeerLinks links, ListenAddress[] changed)
     {
         if (Array.Find(changed, MemberListPorts.Peers(next, list).IsSameAs) is not { } coming)

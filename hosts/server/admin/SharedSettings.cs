@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The settings that must be alike on all members, because the safety, the members or the clients depend on them.</summary>
+/// <summary>The settings that must match on all members, because safety, peer connections or clients depend on them.</summary>
 internal static class SharedSettings
 {
     private const int TextLengthMax = 512;
@@ -68,7 +68,8 @@ internal static class SharedSettings
             }
         var secrets = files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(options.Peers?.Secret);
         all[SettingIds.AcceptedSecrets] = List(secrets.Accepted.Select(static secret => Hash([Convert.ToHexString(secret)])));
-        // What a member shows counts, too. The last step of a change removes the old secret or authority, and cuts off who still uses it.
+        // Also compare the credential that a member presents. A rotation ends by removing the old secret or CA, which disconnects any
+        // member that still uses it.
         all[SettingIds.OwnSecret] = Hash([Convert.ToHexString(secrets.Own)]);
         foreach (var file in files)
             if (file is Reloadable<TlsCertificates> { Current: { } certificates })

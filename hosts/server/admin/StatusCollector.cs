@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Asks the kernel, the members and the machine for the facts of a status, and lets the rules check them.</summary>
+/// <summary>Gathers status facts from the kernel, the members and the machine, and runs the status rules on them.</summary>
 internal sealed class StatusCollector(
     KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, HostReporter host, ServerOptions options,
     ServerListeners listeners, PeerLinks? links, FileReloader files)
@@ -12,7 +12,7 @@ internal sealed class StatusCollector(
     private Task<ServerStatus>? _status;
 
     /// <summary>Returns the state of the server and of its ensemble.</summary>
-    /// <remarks>Callers at the same time share one inquiry, because a second one would discard the answers to the first.</remarks>
+    /// <remarks>Concurrent callers share one inquiry, because a second one would discard the answers to the first.</remarks>
     public Task<ServerStatus> Status()
     {
         lock (_gate)
@@ -45,10 +45,10 @@ internal sealed class StatusCollector(
         return new(isStuck, SettingRules.FindOtherAccess(SharedSettings.Of(options, [], []), report?.Settings));
     }
 
-    /// <summary>Waits for work that may hang, but not so long that a command takes this server for frozen.</summary>
+    /// <summary>Waits with a timeout for work that may hang, so that a command does not conclude that this server is frozen.</summary>
     private static async Task<bool> EndsIn(TimeSpan timeout, Task work) => await Task.WhenAny(work, Task.Delay(timeout)) == work;
 
-    /// <summary>Runs work that can hang. While it hangs, later calls return at once, so that they need no more threads.</summary>
+    /// <summary>Runs work that can hang. While it hangs, later calls return immediately, so that they need no more threads.</summary>
     private static async Task<T> InTime<T>(Lock running, TimeSpan timeout, T ifLate, Func<T> work)
     {
         var result = HostConnector.OnOwnThread(() =>
@@ -90,7 +90,7 @@ internal sealed class StatusCollector(
         if (isEarly)
             await Task.Delay(ProbeTimeout);
 
-        // The wait for a leader that stands still outlasts the election. Its successor has then answered before it was elected.
+        // An election can finish while we wait for a frozen leader. The new leader's answer then dates from before it was elected.
         var leaderAnsweredAsFollower = first.Members.Any(member => member.Member.Id == first.Leader && member.State?.Mode is "follower");
         if (isEarly || leaderAnsweredAsFollower)
             await AskMembers();
@@ -110,7 +110,7 @@ internal sealed class StatusCollector(
         status = status with { Members = await Task.WhenAll(explained.Select(member => WithLink(member, list))) };
         var awaited = await FindAwaited(report);
 
-        // The change of a member that is cut off may be its repair.
+        // Skip the peer checks on a disconnected member: its configuration change may be the fix.
         var others = status.Members.Where(member => member.Id != status.Id).ToList();
         var linked = others.Exists(static member => member.IsConnected) ? links : null;
         var (next, ofMachine) = await CheckRestart(own.Problems!, list, linked, others);
@@ -167,7 +167,7 @@ internal sealed class StatusCollector(
     /// <summary>Reads the files, looks up the names and tries the links again.</summary>
     private async Task Refresh(EnsembleReport report)
     {
-        // A restart may follow at once, and would use the files as they are now.
+        // A restart may follow immediately, and would use the files as they are now.
         await Task.Factory.StartNew(
             () => files.ReadChanged(isRequested: false), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         await EndsIn(ProbeTimeout, host.CheckNames());
@@ -187,20 +187,22 @@ internal sealed class StatusCollector(
             _examining, HostReporter.DiskTimeout, (hanging, 0L), () => (host.Examine(), DiskSpace.OfFolders(folder.Path, folder.LogPath)));
     }
 
-    /// <summary>Returns the servers with which one without an ensemble is not connected, although its configuration names them.</summary>
+    /// <summary>For a server that has not joined a cluster, returns the configured servers that it is not connected to.</summary>
     private Task<MemberStatus[]> FindAwaited(EnsembleReport report) => Task.WhenAll(
         from line in options.Settings.Ensemble
         where report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false
         select WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress }, list: null));
 
-    /// <summary>Reads the configuration again. Returns it, and the problems of this machine with those that a restart would add.</summary>
+    /// <summary>
+    /// Rereads the configuration. Returns it along with this machine's problems, including any that a restart would cause.
+    /// </summary>
     private async Task<(ServerOptions Next, List<Problem> Problems)> CheckRestart(
         IReadOnlyList<Problem> present, MemberList? list, PeerLinks? linked, IEnumerable<MemberStatus> others)
     {
         var next = options;
         Problem? forPeers = null, forClients = null;
 
-        // A refused file would only be found again, with worse advice.
+        // Skip the check if a file was already rejected: it would report the same file with less useful advice.
         var hasRefusedFile = files.Values.Any(static value => value is { Refusal.MayBePlanned: false, IsSuperseded: false });
         if (!hasRefusedFile && !present.Any(RestartRules.PreventsCheck))
         {
@@ -247,7 +249,7 @@ internal sealed class StatusCollector(
         return refusal is null ? null : RestartRules.ChangesCertificate(refusal);
     }
 
-    /// <summary>Adds what the links know about a member that does not take part, or is not reached.</summary>
+    /// <summary>Adds connection diagnostics for a member that is not participating or is unreachable.</summary>
     private async Task<MemberStatus> WithLink(MemberStatus member, MemberList? list)
     {
         var id = new ServerId((byte)member.Id);
@@ -263,7 +265,8 @@ internal sealed class StatusCollector(
         if (!PeerAddress.TryParse(contact ?? "", out var address))
             return member;
 
-        // The last attempt to connect may be older than the start or the end of that server. But only a link checks the secret.
+        // Probe again, because that server may have started or stopped since the last connection attempt. Fall back to the link's failure,
+        // because probes do not check the secret.
         var probe = links.Probe(id, address);
         var isProbed = await EndsIn(ProbeTimeout, probe);
         var found = isProbed ? await probe : null;
@@ -273,7 +276,7 @@ internal sealed class StatusCollector(
         if (takesPart)
             return member;
 
-        // Only a machine that is silent, or a name without an answer, explains a probe that has not ended.
+        // A refused connection fails fast, so it cannot explain a pending probe. An unresponsive machine or DNS server can.
         var explainsSilence = !isProbed && failure is { Error: not SocketError.ConnectionRefused };
         var isFailureCurrent = found is not null || explainsSilence;
         if (failure is not null && isFailureCurrent)
@@ -285,7 +288,7 @@ internal sealed class StatusCollector(
     {
         var hosts = report.Members.ToDictionary(
             static it => it.Member.Id, it => it.Member.Id == report.Id ? host.WithContacts(own) : HostReporter.Parse(it.HostReport.Span));
-        // The kernel counts a voter that no client can reach, and one whose disk hangs until a write shows that.
+        // The kernel still counts a voter that no client can reach, or whose disk has hung without a write revealing it yet.
         var unusable = report.Members.Count(it => IsServingVoter(it) && IsUnusable(hosts[it.Member.Id]));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         var twin = report.Members.LastOrDefault(static it => it.SharesDiskIdWith is not null);
@@ -339,7 +342,7 @@ internal sealed class StatusCollector(
         return machine.IsStuck() || lacksClientPort;
     }
 
-    /// <summary>Returns the ids of the other members whose contacts lack a member; null if its contact is unknown.</summary>
+    /// <summary>Returns the ids of the other members that have not reached a member; null if its contact address is unknown.</summary>
     private int[]? NotReaching(EnsembleMember member, EnsembleReport report)
     {
         if (links?.ContactOf(member) is not { } contact)

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The problems that threaten the data of this server, for its log and a metric. Nobody may run quorate status in time.</summary>
+/// <summary>Reports threats to this server's data in the log and as a metric, in case nobody runs quorate status in time.</summary>
 internal sealed class StorageAlarm(ServerId id, ILogger log)
 {
     private volatile string[] _codes = [];

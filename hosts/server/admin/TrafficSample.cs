@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The requests of a server's clients in a short time.</summary>
+/// <summary>A sample of a server's client requests over a short interval.</summary>
 /// <remarks>It lists the clients and the znodes with the most requests. For znodes, requests in transactions do not count.</remarks>
 internal sealed record TrafficSample(
     double Seconds, RequestTimes Reads, RequestTimes Writes, int Sessions, int Connections, IReadOnlyList<RequestCount> Clients,

@@ -1,9 +1,13 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>A server that would listen on all addresses of another member's machine.</summary>
-/// <remarks>With a copy of a member's data folder, it would take that member's place, and make the original an older copy.</remarks>
+/// <summary>Detects a wrong server id: this is another member's machine, but binding to all addresses would still succeed.</summary>
+/// <remarks>
+/// With a copy of a member's data directory, the server would take that member's place and leave the original disk outdated.
+/// </remarks>
 /// <param name="Text">What is wrong, and what to do.</param>
-/// <param name="MayPass">Whether the host of its own line is a name, which may soon lead to this machine.</param>
+/// <param name="MayPass">
+/// Whether the error may be transient, because the server's own line has a DNS name that may soon resolve to this machine.
+/// </param>
 internal sealed record WrongId(string Text, bool MayPass)
 {
     /// <summary>Looks up the hosts of the server lines; null if they fit the id. It can wait for a name server.</summary>
@@ -12,7 +16,7 @@ internal sealed record WrongId(string Text, bool MayPass)
         if (options.Peers?.Listen is not { Host: null } listen)
             return null;
 
-        // All at the same time: behind a dead name server, each lookup takes seconds.
+        // Resolve in parallel: if the DNS server is down, each lookup takes seconds.
         List<(ServerId Id, string Host, Task<bool> IsHere)> lines = [];
         foreach (var line in options.Settings.Ensemble)
             if (PeerAddress.TryParse(line.PeerAddress, out var address) && address.Port == listen.Port)

@@ -270,7 +270,7 @@ internal static class ConfigKeys
     private static ConfigKey Http(string name, string description, Func<HttpOptions, ConfigValue, HttpOptions> set) =>
         new(name, description, (d, v) => d.Http.Options = set(d.Http.Options, v));
 
-    /// <summary>Returns the keys that TLS has both for clients and for members.</summary>
+    /// <summary>Returns the TLS keys that exist for both client and peer connections.</summary>
     private static ConfigKey[] TlsKeys(string prefix, string peers, Func<ServerOptionsBuilder, TlsOptionsBuilder> of)
     {
         return

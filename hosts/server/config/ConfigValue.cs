@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Embedded;
 /// <param name="Key">The key as ZooKeeper spells it, without the prefix zookeeper.</param>
 /// <param name="Value">The text of the value.</param>
 /// <param name="Origin">The source: a file with the line number, an environment variable, or an option.</param>
-/// <param name="Flaw">What keeps ZooKeeper from applying this line of a zoo.cfg; null for nothing.</param>
+/// <param name="Flaw">Why ZooKeeper would not apply this zoo.cfg line; null if it would.</param>
 internal sealed partial record ConfigValue(string Key, string Value, string Origin, string? Flaw = null)
 {
     /// <summary>The path of the file that has the line; null for another source.</summary>
@@ -60,7 +60,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         ? Text("a directory path")
         : throw Refused($"expected a path of at most {ConfigFiles.FolderLengthMax} characters");
 
-    /// <summary>The path that the value names; empty if no file can have it.</summary>
+    /// <summary>The value as a file path; empty if it is not a valid path.</summary>
     public string FilePath => JavaPath.Contains('\0', StringComparison.Ordinal) ? "" : JavaPath;
 
     // As in Java, the path of a JAAS file may follow a second "=", and may be a file: URL.
@@ -69,7 +69,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         : Value.TrimStart('=').Split(':', 2) is ["file", var path] ? Uri.UnescapeDataString(path is ['/', '/', '/', ..] ? path[2..] : path)
         : Value.TrimStart('=');
 
-    /// <summary>Reads the text of the file that the value names, without line ends at its end.</summary>
+    /// <summary>Reads the text of the file that the value names, without trailing newlines.</summary>
     public string FileText()
     {
         try
@@ -95,7 +95,9 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     public string Shown => SecretKey().IsMatch($"{Key} {ZooConfig.KeyLike(Key, allowsTypo: true)}") && !(NamesSecretFile && IsPath)
         && Value is not "" ? "…" : Secrets().Replace(Value, "…");
 
-    /// <summary>Whether the value leads to a file or into a folder. Otherwise it may be a secret in the place of its file.</summary>
+    /// <summary>
+    /// Whether the path or its parent directory exists. If not, the value may be a secret that was given instead of a file name.
+    /// </summary>
     private bool IsPath => Path.Exists(Value) || Path.Exists(Path.GetDirectoryName(Value));
 
     public bool IsSecret => SecretKey().IsMatch(Key) && !NamesSecretFile;
@@ -109,7 +111,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     [GeneratedRegex(@"password|superDigest|(?<!Master)Secret(File)?\b", RegexOptions.IgnoreCase)]
     private static partial Regex SecretKey();
 
-    /// <summary>What may be a secret within another value: the value of a joined line, or the user and password of a URL.</summary>
+    /// <summary>Matches possible secrets inside a value: the value of an accidentally joined line, or the credentials in a URL.</summary>
     [GeneratedRegex(@"(?is)(?<=\w\s*=|(secret|password|superDigest)[\s:]).+|(?<=://|^\w+:(?![/\[])).+(?=@)")]
     private static partial Regex Secrets();
 }

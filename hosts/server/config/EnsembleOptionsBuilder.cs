@@ -59,7 +59,9 @@ internal sealed class EnsembleOptionsBuilder
     }
 
     /// <summary>Returns whether empty servers with these lines may start a new ensemble.</summary>
-    /// <remarks>Wanted members may all be empty while the present ones have data. So their file alone allows no new ensemble.</remarks>
+    /// <remarks>
+    /// The desired members may all be empty while the current members hold data, so the members file alone never allows bootstrapping.
+    /// </remarks>
     public bool MayFoundEnsemble()
     {
         if (IsOwnFromFolder)
@@ -89,7 +91,7 @@ internal sealed class EnsembleOptionsBuilder
     /// <param name="addNote">Receives notes about the configuration.</param>
     public void Resolve(string dataDir, string dataLogDir, Action<LogLevel, string> addNote)
     {
-        SecretText();   // also for a single server, whose operator would otherwise see the mistake only when it grows
+        SecretText();   // validate on a standalone server too, or the mistake would surface only when members are added
         if (_lines.Count == 0)
         {
             if ((Autopilot ?? Founders) is { } key)

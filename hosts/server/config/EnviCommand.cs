@@ -9,7 +9,7 @@ internal static class EnviCommand
     private const long Megabyte = 1 << 20;
     private const string NotAvailable = "<NA>";
 
-    /// <summary>The lines, in the form key=value. They are kept, because the working folder may be deleted later.</summary>
+    /// <summary>The lines, in the form key=value. They are cached, because the working directory may be deleted later.</summary>
     public static string[] Lines => field ??=
     [
         $"host.name={Environment.MachineName}",

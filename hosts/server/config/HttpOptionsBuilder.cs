@@ -18,7 +18,7 @@ internal sealed class HttpOptionsBuilder
     public int? MetricsPort { get; set; }
     public string? MetricsHost { get; set; }
 
-    /// <summary>Whether the port for commands is wanted: an address or a port alone opens it too.</summary>
+    /// <summary>Whether the admin port is enabled. Setting only its address or port number also enables it.</summary>
     public bool IsAdminWanted => EnableServer ?? (ServerPort is not null || ServerAddress is not null);
 
     /// <summary>Builds the options; null if none of the ports is wanted.</summary>
@@ -57,7 +57,7 @@ internal sealed class HttpOptionsBuilder
                 + "Metrics are also available on admin.serverPort.");
         if (Provider is null || Provider.Value.EndsWith(".PrometheusMetricsProvider", StringComparison.Ordinal))
             return Provider is not null;
-        // The default of ZooKeeper, for mntr alone, and the one that switches it off.
+        // No warning for ZooKeeper's default provider, which only feeds mntr, or for the one that disables metrics.
         if (!Provider.Value.EndsWith(".DefaultMetricsProvider", StringComparison.Ordinal)
             && !Provider.Value.EndsWith(".NullMetricsProvider", StringComparison.Ordinal))
             addNote(

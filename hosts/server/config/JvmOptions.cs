@@ -14,7 +14,7 @@ internal static partial class JvmOptions
     public const string Prefix = "zookeeper.";
     public const string NoAutocreate = "datadir.autocreate=false";
 
-    /// <summary>The variables that reach a ZooKeeper by the scripts of Debian, Kafka or Pulsar, but reach other programs too.</summary>
+    /// <summary>Variables that the scripts of Debian, Kafka or Pulsar pass to ZooKeeper, but that other programs read too.</summary>
     private static readonly string[] SharedVariables =
     [
         .. RunningZooKeeper.JavaVariables, "JAVA_OPTS", "JVM_OPTS", "EXTRA_ARGS", "PULSAR_EXTRA_OPTS",
@@ -30,7 +30,7 @@ internal static partial class JvmOptions
     /// <summary>The scripts beside a zoo.cfg that ZooKeeper's own scripts run.</summary>
     private static readonly string[] Scripts = ["java.env", "zookeeper-env.sh", "environment"];
 
-    /// <summary>The beginnings of the system properties that ZooKeeper's scripts set for its log and for JMX.</summary>
+    /// <summary>The prefixes of the system properties that ZooKeeper's scripts set for its log and for JMX.</summary>
     private static readonly string[] LogAndJmxKeys = ["log.", "root.logger", "jmx.", "console."];
 
     /// <summary>Returns the options in the environment, in the scripts beside a zoo.cfg, and in the files that these include.</summary>
@@ -109,14 +109,14 @@ internal static partial class JvmOptions
     /// <summary>Returns a key without the prefix zookeeper.</summary>
     public static string Bare(string key) => HasPrefix(key) ? key[Prefix.Length..] : key;
 
-    /// <summary>Matches the keys that have an effect, but without which a server is as well protected.</summary>
+    /// <summary>Matches supported keys that can be omitted without making the server less secure.</summary>
     [GeneratedRegex("""
         ^( jute\. | snap | preAlloc | znode\. | fsync\. | forceSync | extendedTypes | globalOutstanding
          | 4lw\. | readonly | skipACL | metrics | autopurge )
         """, RegexOptions.IgnorePatternWhitespace)]
     public static partial Regex Harmless();
 
-    /// <summary>Matches a KEY=VALUE that protects less than the default does, or names members.</summary>
+    /// <summary>Matches a KEY=VALUE that is less secure than the default, or defines members.</summary>
     [GeneratedRegex("""
         ^(  # It turns a check off.
             skipACL=yes | forceSync=no | ssl\.clientAuth=(none|want) | ssl\.(quorum\.)?hostnameVerification=false
@@ -152,7 +152,7 @@ internal static partial class JvmOptions
 
     private static string WithoutQuoting(string word) => string.Concat(word.Split('"', '\'', '\\'));
 
-    /// <summary>Java's own properties for security and TLS. The source of its random numbers (egd) protects nothing here.</summary>
+    /// <summary>Java's own properties for security and TLS. The entropy source (egd) is irrelevant here.</summary>
     [GeneratedRegex(@"^(jdk\.(tls|security|certpath)|(javax?|sun|com\.sun)\.(security|net\.ssl))\.(?!egd$)")]
     private static partial Regex JavaSecurityKey();
 
@@ -163,11 +163,13 @@ internal static partial class JvmOptions
     [GeneratedRegex("""-["']?D(?<key>[\w."'\\-]+)(?:=["']?(?<value>[^\s"']*)|(?![^\s"']))""")]
     private static partial Regex Property();
 
-    /// <summary>A file for the shell or the JVM. A variable at the beginning of its path is taken for the folder of the zoo.cfg.</summary>
+    /// <summary>
+    /// Matches a file included by the shell or the JVM. A leading variable in its path is assumed to be the zoo.cfg directory.
+    /// </summary>
     [GeneratedRegex("""(?<![^\s;&|"'=])((\.|source)[ \t]+|@|-XX:VMOptionsFile=)["']?(\$(\(.*\)|[\w{}]+)"?/)?(?<path>[\w./+-]+)""")]
     private static partial Regex Include();
 
-    /// <summary>Comments, the joints of continued lines, and the options of zkCli.sh.</summary>
+    /// <summary>Comments, line continuations, and the options of zkCli.sh.</summary>
     [GeneratedRegex("""^\s*#.*|\\\n|\bCLIENT_JVMFLAGS=("[^"]*"|'[^']*')""", RegexOptions.Multiline)]
     private static partial Regex NotForServer();
 

@@ -30,7 +30,7 @@ internal static class MemberListPorts
         return Listed(options, configured, host, address.Port, own);
     }
 
-    /// <summary>Returns the hosts that the configuration, the member list and the machine give a server.</summary>
+    /// <summary>Returns this server's host names from the configuration, the member list and the OS.</summary>
     public static string[] OwnHosts(ServerOptions options, string? listed)
     {
         var ofLine = PeerHostOfLine(options, options.Settings.Id);
@@ -67,9 +67,9 @@ internal static class MemberListPorts
     public static string? Disagreement(ServerOptions options, MemberList list)
     {
         if (!list.Members.Any(member => member.Id == options.Settings.Id))
-            return null;   // it gets a message when it has been added
+            return null;   // differences are reported once this server has been added
         var file = options.ConfigFile ?? "the configuration";
-        if (options.Settings.MembersFile is not null)   // the autopilot removes or reports the differences of that file
+        if (options.Settings.MembersFile is not null)   // the autopilot resolves or reports differences from that file
             return LineOf(options, options.Settings.Id) is { ClientAddress: "" } ? DescribeOtherClientPort(options, list, file) : null;
         var differences = FindDifferences(options, list, file);
         if (differences.Count == 0)
@@ -86,7 +86,9 @@ internal static class MemberListPorts
             + "They do not change membership or roles; for that, use quorate members add and quorate members remove.";
     }
 
-    /// <summary>Says that clients get addresses which the server lines leave out on purpose, and what to do; null if they do not.</summary>
+    /// <summary>
+    /// Returns a warning if the member list publishes client addresses that the server lines deliberately omit; otherwise null.
+    /// </summary>
     public static string? UnwantedClientAddresses(ServerOptions options, MemberList list)
     {
         var arePublished = list.IsReconfigured && list.Members.All(static member => member.ClientAddress is not "");
@@ -117,7 +119,9 @@ internal static class MemberListPorts
         return differences;
     }
 
-    /// <summary>Returns a member's line in the list and as configured; null if they agree. What only one sets is no difference.</summary>
+    /// <summary>
+    /// Returns a member's line in the list and as configured; null if they agree. Client addresses are compared only if both are set.
+    /// </summary>
     private static (string Listed, string Configured)? FindDifference(ServerOptions options, EnsembleMember line, EnsembleMember member)
     {
         var listedPeers = AddressIn(member.PeerAddress);

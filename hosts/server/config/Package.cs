@@ -2,9 +2,11 @@ using System.Collections;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>What the container image or the systemd unit tells the server. Its variables are no keys, so they override nothing.</summary>
+/// <summary>
+/// Deployment facts from the container image or the systemd unit. These variables are not configuration keys and override nothing.
+/// </summary>
 /// <param name="ImageDataDir">The default of dataDir in the image; null outside of the image.</param>
-/// <param name="TemporaryFolders">The folders whose files end with the container or the service.</param>
+/// <param name="TemporaryFolders">The directories that are wiped when the container is replaced or the service stops.</param>
 internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
 {
     public const string ImageDataDirVariable = "QUORATE_IMAGE_DATA_DIR", TemporaryFoldersVariable = "QUORATE_TEMPORARY_DIRS";
@@ -31,8 +33,8 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
 
     /// <summary>Returns the zoo.cfg that is mounted into the image; null if there is none.</summary>
     /// <remarks>
-    /// Docker mounts a folder if the file is missing on the host, and a folder that this user may not enter can hide the file. Both count,
-    /// so that reading the file stops the start.
+    /// Docker mounts a directory if the file is missing on the host, and an inaccessible directory can hide the file. The path is returned
+    /// in both cases, so that startup fails on reading it.
     /// </remarks>
     public static string? FindConfigFile(IDictionary variables)
     {
@@ -42,7 +44,7 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
         return mayExist ? path : null;
     }
 
-    /// <summary>Checks that the data in a folder outlive the container or the service. Returns a warning if that is in doubt.</summary>
+    /// <summary>Checks that the data in a directory outlives the container or the service. Returns a warning if that is in doubt.</summary>
     /// <exception cref="StartRefusedException">The folder is a temporary one.</exception>
     public string? Check(string key, string folder)
     {
@@ -52,7 +54,7 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
         return resolved.CheckMount(key, Mount.Resolve(folder), Mount.Of(folder));
     }
 
-    /// <summary>As <see cref="Check"/>, for paths without links, and the mount that has the folder.</summary>
+    /// <summary>Like <see cref="Check"/>, given a path with symlinks resolved and the mount that contains it.</summary>
     public string? CheckMount(string key, string folder, Mount? mount)
     {
         var volume = mount is { IsInMemory: false, Point: not "/" } ? mount.Point : null;

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Refuses keys without effect if a server would be less protected than they ask for, or would count another quorum.</summary>
+/// <summary>Rejects unsupported keys if ignoring them would weaken security or change the quorum.</summary>
 internal static class ProtectiveKeys
 {
     private const string OneVote = "every participant has one vote in Quorate, so the quorum would change. "
@@ -67,7 +67,7 @@ internal static class ProtectiveKeys
     /// <summary>The names of the keys, without group and weight.</summary>
     public static IEnumerable<string> Names => All.Keys;
 
-    /// <summary>Whether the value, given to a key that has an effect, would protect more than the default does.</summary>
+    /// <summary>Whether this value of a supported key is more secure than the default.</summary>
     public static bool Tightens(string key, ConfigValue value)
     {
         if (key is "DigestAuthenticationProvider.enabled" or "admin.enableServer" or "datadir.autocreate")
@@ -84,7 +84,7 @@ internal static class ProtectiveKeys
             or "clientPortAddress" or "secureClientPortAddress" or "peerSecret" or "peerSecretFile" or "forceHttps" or "enforceQuota";
     }
 
-    /// <summary>Whether a server must not start if this setting is lost by a typo. That holds for all keys about access.</summary>
+    /// <summary>Whether a typo in this key must fail startup rather than be ignored. This covers all access control keys.</summary>
     public static bool MustNotBeLost(string key, ConfigValue value)
     {
         if (Tightens(key, value))
@@ -124,7 +124,7 @@ internal static class ProtectiveKeys
         static long WeightOf(ConfigValue? line) => line is null ? 1 : Number(line.Value);
     }
 
-    /// <summary>A majority of the majorities of groups is a plain majority with one group of all, or with a group for each voter.</summary>
+    /// <summary>A hierarchical quorum equals a plain majority if one group holds all voters, or if each voter has its own group.</summary>
     private static ConfigValue? UnequalGroup(IReadOnlyList<ConfigValue> ignored, long[] voters)
     {
         // ZooKeeper adds the weight of an observer or a former member to that of its group.
@@ -276,7 +276,7 @@ internal static class ProtectiveKeys
     private static string? SuffixOf(string key, string stem) =>
         key.StartsWith(stem, StringComparison.Ordinal) && key.Split('.', 2) is [_, var suffix] ? suffix : null;
 
-    /// <summary>Reads a number as Java does, with the digits of all scripts; -1 if the text is none.</summary>
+    /// <summary>Reads a number as Java does, accepting any Unicode digits; -1 if the text is not a number.</summary>
     private static long Number(string text)
     {
         var ascii = Regex.Replace(text, @"\d", static digit => $"{char.GetNumericValue(digit.Value, 0)}");

@@ -23,7 +23,7 @@ internal static class SecretExposure
         return null;
     }
 
-    // A server that does not own the file may be reading it as one of the others. The next one may share only the group of a volume.
+    // A plain chmod o= could lock out a server that does not own the file. Its next instance may share only the volume's group.
     private static string Remedy(string path, string dataDir)
     {
         const string AsRoot = "On a read-only pod volume, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run:";

@@ -56,7 +56,9 @@ internal sealed record ServerLine(
         return new(new(id), fields[0], Port(line, fields[1]), Port(line, fields[2]), isObserver, clientHost, clientPort, line);
     }
 
-    /// <summary>Returns the line of a member that no configuration has; <paramref name="origin"/> says where it was found.</summary>
+    /// <summary>
+    /// Builds a line for a member that is missing from the configuration; <paramref name="origin"/> says where it was found.
+    /// </summary>
     public static ServerLine Of(EnsembleMember member, string origin)
     {
         var role = member.IsObserver ? ":observer" : "";

@@ -77,13 +77,15 @@ public sealed record ServerOptions
     /// <summary>Gets or initializes how long the server may take to finish outstanding work during shutdown.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>What runs after recovery, while another program still has the ports; null for nothing. It binds them at its end.</summary>
+    /// <summary>
+    /// An optional hook that runs after recovery, while another program still holds the ports. It binds them before it returns.
+    /// </summary>
     internal Func<RecoveredServer, CancellationToken, Task>? BeforeServing { get; init; }
 
     /// <summary>The HTTP ports for operators; null for none.</summary>
     internal HttpOptions? Http { get; init; }
 
-    /// <summary>What can replace <see cref="Http"/> to open the web console unasked; null if the configuration rules that out.</summary>
+    /// <summary>A variant of <see cref="Http"/> that opens the web console by default; null if the configuration rules that out.</summary>
     internal HttpOptions? HttpWithConsole { get; init; }
 
     /// <summary>Notes about the configuration, for the log.</summary>

@@ -6,7 +6,7 @@ internal sealed class ServerOptionsBuilder
     private const int SegmentKilobytesMin = 4096;
     private const int SnapshotsKeptMin = 3;
 
-    /// <summary>The size of a frame between members in addition to the largest request.</summary>
+    /// <summary>The overhead of a peer frame on top of the largest request.</summary>
     private const int PeerFrameRoom = 64 << 10;
 
     private readonly List<ConfigNote> _notes = [];
@@ -61,7 +61,7 @@ internal sealed class ServerOptionsBuilder
     public ServerOptions Build()
     {
         var dataDir = DataDir ?? DefaultDataDir;
-        CheckLasts("dataDir", dataDir);   // first, because a temporary folder of the service hides the myid of the operator
+        CheckLasts("dataDir", dataDir);   // first, because the service's private temporary directory hides the operator's myid
         CheckLasts("dataLogDir", DataLogDir);
         Ensemble.Resolve(dataDir, DataLogDir ?? dataDir, AddNote);
         var settings = BuildSettings();
@@ -244,7 +244,7 @@ internal sealed class ServerOptionsBuilder
 
     private ListenAddress? ClientAddressOfKeys()
     {
-        // Otherwise a later source could not close a port to which an earlier one has given an address.
+        // Ignore the address, so that a later source can disable a port for which an earlier source set one.
         if (ClientPort == 0)
             return null;
         // The default port of the image is public, so it would be a way around TLS.

@@ -48,7 +48,8 @@ internal sealed class TlsOptionsBuilder(string prefix)
 
         static bool IsOfTls13(TlsCipherSuite suite) => (int)suite >> 8 == 0x13;
 
-        // OpenSSL refuses a list if it has none of its suites for TLS 1.2. Otherwise this handshake fails for want of an answer.
+        // OpenSSL rejects a list with no TLS 1.2 suite that it supports. With a supported suite, this dummy handshake instead fails with an
+        // IOException, because nobody answers.
         static bool IsAvailable(TlsCipherSuite suite)
         {
             using var stream = new SslStream(new MemoryStream());

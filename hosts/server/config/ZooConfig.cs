@@ -30,7 +30,7 @@ public sealed class ZooConfig
     /// <summary>The keys that end in a number.</summary>
     private static readonly string[] NumberedKeys = [ServerLine.Prefix, "group.", "weight."];
 
-    /// <summary>Variables with the prefix that the command quorate reads. They are no keys.</summary>
+    /// <summary>QUORATE_ variables that the quorate command reads itself. They are not configuration keys.</summary>
     private static readonly string[] CommandVariables =
     [
         "QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE",
@@ -41,7 +41,7 @@ public sealed class ZooConfig
     internal const string ProviderKey = "authProvider", OwnProviders = "org.apache.zookeeper.server.auth.";
     private const string OtlpKey = "quorate.otlpEndpoint";
 
-    /// <summary>The variable with which programs are usually told where to send their metrics.</summary>
+    /// <summary>The standard OpenTelemetry variable for the collector endpoint.</summary>
     private const string OtlpVariable = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
     private const string ImagesUnread = "Quorate does not take settings from ZooKeeper's image and script variables";
@@ -89,8 +89,8 @@ public sealed class ZooConfig
         return this;
     }
 
-    /// <summary>Adds the environment variables with the prefix, and the usual one of OpenTelemetry.</summary>
-    /// <remarks><see cref="Build"/> then refuses protective settings that are only in options for a JVM, as in SERVER_JVMFLAGS.</remarks>
+    /// <summary>Adds the QUORATE_ environment variables and the standard OpenTelemetry endpoint variable.</summary>
+    /// <remarks><see cref="Build"/> then rejects security settings that appear only in JVM options, such as SERVER_JVMFLAGS.</remarks>
     /// <exception cref="StartRefusedException">Two variables give one key different values.</exception>
     internal ZooConfig AddEnvironment(IDictionary variables)
     {
@@ -169,7 +169,7 @@ public sealed class ZooConfig
                     $"{variable.Origin} and {other.Origin} set {variable.Key} to different values. Remove one of them.");
     }
 
-    /// <summary>Warns of lines that a later one of the same source overrides, because an operator may rely on them.</summary>
+    /// <summary>Warns about lines that are overridden later in the same source, because an operator may be relying on them.</summary>
     private void WarnOfOverriddenLines(Dictionary<string, ConfigValue> last)
     {
         foreach (var line in _values)
@@ -180,7 +180,9 @@ public sealed class ZooConfig
         }
     }
 
-    /// <summary>Refuses a line that ZooKeeper does not apply, if it lifts a protection or contradicts what ZooKeeper applies.</summary>
+    /// <summary>
+    /// Rejects a line that ZooKeeper would ignore, if applying it would disable a safeguard or contradict a setting that ZooKeeper uses.
+    /// </summary>
     private void RefuseFlawedLines(IEnumerable<ConfigValue> lines, ConfigValue[] ofJvm)
     {
         foreach (var line in lines.Where(static line => line.Flaw is not null))
@@ -196,7 +198,7 @@ public sealed class ZooConfig
     private static bool NeedsEnsemble(ConfigValue line) =>
         Regex.IsMatch($"{line.Key}={line.Value}", @"^(standaloneEnabled=(?i)false|group\.\d+=.*:)");
 
-    /// <summary>An operator who has configured HTTP, or who keeps strangers out, gets no port without asking for it.</summary>
+    /// <summary>The console does not open by default if the operator has configured HTTP, or requires TLS or authentication.</summary>
     private bool AllowsDefaultConsole(ServerOptions options)
     {
         var configuresHttp = options.Http?.Metrics is not null || _hasUnreadAdminKey || _values.Exists(IsAdminKey);
@@ -233,7 +235,7 @@ public sealed class ZooConfig
 
     private void AddPairs(string path)
     {
-        // Only the caller can have put a pipe there, as in: quorate serve <(...)
+        // A pipe is safe at these paths, because only the caller can have supplied it, as in: quorate serve <(...)
         var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
         var bytes = isOfCaller ? File.ReadAllBytes(path) : ConfigFiles.ReadBytes(path);
         // ZooKeeper reads ISO 8859-1. Text in it is hardly ever valid UTF-8.
@@ -247,10 +249,10 @@ public sealed class ZooConfig
         }
     }
 
-    /// <summary>Returns the setting that a line is meant to be, with the flaw that keeps ZooKeeper from reading it so.</summary>
+    /// <summary>Returns the setting that a line intends, along with any flaw that stops ZooKeeper from reading it that way.</summary>
     private static ConfigValue ParseLine(string key, string value, string origin)
     {
-        // A line of a shell script. It gets the refusal of a misspelled key, if its setting protects.
+        // A line pasted from a shell script. Treat it as a misspelled key, so that it is rejected if it is a security setting.
         if (key == "export" && value.Split('=', 2) is [var variable, var assigned]
             && variable.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
         {
@@ -277,7 +279,7 @@ public sealed class ZooConfig
         return line;
     }
 
-    /// <summary>ZooKeeper gives up these protections only for a word in lower case. With skipACL=YES it still checks every ACL.</summary>
+    /// <summary>ZooKeeper disables these safeguards only if the value is lowercase. With skipACL=YES it still checks every ACL.</summary>
     private static void CheckCase(ConfigValue line)
     {
         var (lifts, keeps) = line.Key switch
@@ -297,7 +299,7 @@ public sealed class ZooConfig
     internal static string[] ImageVariables(IDictionary variables) =>
         [.. variables.Keys.OfType<string>().Where(static name => name.Split('_') is ["ZOO" or "ZOOKEEPER", _, ..])];
 
-    /// <summary>Checks the variables of ZooKeeper's images, and those that users take for keys.</summary>
+    /// <summary>Checks the variables of ZooKeeper's images, and QUORATE_ variables that users mistake for keys.</summary>
     private void CheckUnreadVariables(IDictionary variables)
     {
         foreach (var name in ImageVariables(variables))
@@ -337,7 +339,7 @@ public sealed class ZooConfig
             + "If the variable is not meant for this server, remove it.");
     }
 
-    /// <summary>Returns the settings that matter among those that an image makes of a variable, separated by spaces.</summary>
+    /// <summary>Returns the settings worth checking that a ZooKeeper image would derive from a variable, separated by spaces.</summary>
     private static string SettingsOfImageVariable(string name, string text)
     {
         var isOn = text.ToUpperInvariant() is "YES" or "TRUE" or "1";
@@ -371,7 +373,9 @@ public sealed class ZooConfig
         }
     }
 
-    /// <summary>Returns the setting of a variable that is named after a key, if it protects or defines members; otherwise empty.</summary>
+    /// <summary>
+    /// Returns the setting of a variable that is named after a key, if it affects security or membership; otherwise empty.
+    /// </summary>
     private static string ProtectiveSettingLike(string name, string text)
     {
         var corrected = name.Replace("OCPS", "OCSP", StringComparison.Ordinal);   // Confluent's image misspells it
@@ -465,7 +469,10 @@ public sealed class ZooConfig
             Ignore(value);
     }
 
-    /// <summary>Refuses a protective line that was appended to a file without a last line end, or has a word before its key.</summary>
+    /// <summary>
+    /// Rejects a security key that ended up inside a value, because it was appended to a file without a trailing newline or has a word in
+    /// front of it.
+    /// </summary>
     private void RefuseKeyInValue(ConfigValue line)
     {
         foreach (var key in ConfigKeys.Honoured.Select(static it => it.Name))
@@ -480,7 +487,7 @@ public sealed class ZooConfig
         }
     }
 
-    /// <summary>Reports a key without effect, or refuses it if it is the misspelling of a key that must not be lost.</summary>
+    /// <summary>Reports a key that has no effect, or rejects it if it is a misspelled security or membership key.</summary>
     private void Ignore(ConfigValue value)
     {
         var meant = GuessKey(value.Key);
@@ -500,7 +507,7 @@ public sealed class ZooConfig
     /// <summary>Returns the key that the operator probably means; null if none is similar.</summary>
     private static string? GuessKey(string name)
     {
-        var isJvmOption = name is ['-', ..];   // that is no typo, and gets its own advice
+        var isJvmOption = name is ['-', ..];   // not a typo; it gets its own advice
         if ((KeyLike(name) ?? KeyLike(name, allowsTypo: !isJvmOption)) is { } similar)
             return similar;
         if (name.ToUpperInvariant().Split(['.', '_'], 2) is ["QUORATE" or "QUORUM" or "ZK" or "ZOO", var withoutPrefix])

@@ -2,15 +2,15 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>What the connections and watches of a member take, and the limit at which it refuses more, in bytes.</summary>
+/// <summary>The memory used by a member's connections and watches, and its limit, in bytes.</summary>
 internal readonly record struct ClientLoad(long Bytes, long LimitBytes);
 
-/// <summary>The rules that announce a full budget before it refuses clients. Their problems have the severity Note.</summary>
+/// <summary>Warns about nearly full budgets before clients are rejected. These problems have severity Note.</summary>
 internal static class CapacityRules
 {
     private const int NearPercent = 80;
 
-    /// <summary>Finds the limits on the state that are near. One that is reached is a problem of its own.</summary>
+    /// <summary>Finds the state limits that are nearly reached. A limit that is reached is reported separately.</summary>
     public static IEnumerable<Problem> CheckState(StateSize used, StateSize limits) =>
         from use in used.Against(limits).Except(used.Reached(limits))
         where IsNear(use.Used, use.Limit)
@@ -29,7 +29,7 @@ internal static class CapacityRules
                     "Look for a client that leaks them, or give the member more memory.");
     }
 
-    /// <summary>Checks whether the clients of all serving members would fit without the member that has the most room.</summary>
+    /// <summary>Checks whether the clients of all serving members would fit without the member that has the most capacity.</summary>
     public static Problem? CheckLossOfMember(IEnumerable<MemberStatus> members)
     {
         var serving = members.Where(static member => member.Mode is "leader" or "follower" or "observer").ToList();

@@ -3,7 +3,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Why a change of the members is not complete yet.</summary>
+/// <summary>Why a membership change is not complete yet.</summary>
 internal sealed record ChangeObstacle(string Detail, string NextStep = "")
 {
     public static ChangeObstacle Of(Problem problem) => new(problem.Detail, problem.Advice);
@@ -37,7 +37,7 @@ internal static class ChangeRules
         _ => null,
     };
 
-    /// <summary>Whether the ensemble would have no working majority without some voters, for a reason that the leader misses.</summary>
+    /// <summary>Whether removing or demoting voters would leave no working majority, for a reason that the leader cannot see.</summary>
     /// <param name="status">The state of the ensemble.</param>
     /// <param name="leaving">The members that are removed, or become observers.</param>
     /// <param name="joining">The servers that become or stay voters. The leader checks new ones.</param>
@@ -70,7 +70,7 @@ internal static class ChangeRules
 
     public static bool IsLoopback(string address) => HostName.IsLoopback(HostName.Of(address));
 
-    /// <summary>Describes a server that is no member yet, and cannot be reached.</summary>
+    /// <summary>Describes a server that is not a member yet, and cannot be reached.</summary>
     public static ChangeObstacle NewServerUnreached(Member server, ProbeFailure failure) => new(
         $"Server {server.Id} cannot be reached at {server.PeerAddress}: {failure.Why}.",
         failure.Remedy ?? "Check its server line, and start it first. It needs server lines for all members from its very first start. "
@@ -97,7 +97,7 @@ internal static class ChangeRules
                 $"Server {server.Id} is already a member, but a server with a different id responds at {server.PeerAddress}.",
                 "To add that server, use the id in its myid. To move the member there, stop that server first.");
 
-        // The links prefer the process at the address of a member, so that server would lock the working member out.
+        // Links prefer the process at a member's listed address, so the duplicate would lock out the working member.
         var takesPart = Find(status, server) is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false };
         if (fault is PeerFault.DuplicateId && takesPart)
             return new(
@@ -133,7 +133,7 @@ internal static class ChangeRules
         return new(detail, failure.Remedy ?? "If it is down, start it.");
     }
 
-    /// <summary>Says why a member that was added does not take part in full; null if it does.</summary>
+    /// <summary>Returns why a newly added member is not fully participating; null if it is.</summary>
     public static ChangeObstacle? CheckAdded(ServerStatus status, MemberStatus member)
     {
         var hasOtherData = member.HasOtherDisk || member.HasOtherEnsemble || member.SharesDiskIdWith is not null;
@@ -163,7 +163,9 @@ internal static class ChangeRules
         return null;
     }
 
-    /// <summary>Returns the lines of the members whose addresses worked before a change that gives them others.</summary>
+    /// <summary>
+    /// Returns the previous server lines of members whose working addresses a change replaces, so that it can be rolled back.
+    /// </summary>
     public static IEnumerable<ServerSpec> LinesToRestore(ServerStatus before, IEnumerable<ServerSpec> joining)
     {
         foreach (var next in joining.Select(static server => server.Member))

@@ -12,7 +12,7 @@ internal static class DiskRules
         ProblemKinds.MyidChanged, ProblemKinds.FilesSetAside,
     ];
 
-    /// <summary>Returns the problems that a member can see alone, and that threaten its data.</summary>
+    /// <summary>Returns the problems that a member can detect locally, and that threaten its data.</summary>
     public static List<Problem> FindThreats(int member, HostStatus own)
     {
         Problem?[] problems =
@@ -24,7 +24,7 @@ internal static class DiskRules
         return [.. problems.OfType<Problem>()];
     }
 
-    /// <summary>Checks the free space of a member, which needs room for another copy of its data.</summary>
+    /// <summary>Checks that a member has enough free space for another copy of its data.</summary>
     public static Problem? CheckSpace(int member, long? free, long? used, string place)
     {
         if (free is not { } bytes || bytes >= Math.Max(FreeBytesMin, used ?? 0))
@@ -33,7 +33,7 @@ internal static class DiskRules
             member, $"Only {Wording.Bytes(bytes)} is free for {place}. A server exits when it cannot write.", "Free up disk space.");
     }
 
-    /// <summary>Checks whether the next segment of the journal fits. <see cref="CheckSpace"/> reports less than the minimum.</summary>
+    /// <summary>Checks whether the next journal segment fits. Free space below the minimum is left to <see cref="CheckSpace"/>.</summary>
     public static Problem? CheckNextSegment(long? free, long segmentBytes)
     {
         if (free is not { } bytes || bytes < FreeBytesMin || bytes >= segmentBytes)
@@ -44,7 +44,7 @@ internal static class DiskRules
             "Free up disk space, or lower preAllocSize (in kilobytes) and restart the server.");
     }
 
-    /// <summary>Checks the limit of a process on the size of files, which is null if there is none.</summary>
+    /// <summary>Checks the process's file size limit; null means unlimited.</summary>
     public static Problem? CheckFileSizeLimit(long? limit, long largestFile, int processId)
     {
         if (limit is not { } bytes || bytes >= largestFile)

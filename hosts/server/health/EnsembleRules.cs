@@ -9,8 +9,8 @@ internal static class EnsembleRules
 {
     /// <summary>Checks the state of all members. There is no problem only if every member has answered that it works.</summary>
     /// <param name="status">The state of the server.</param>
-    /// <param name="joinObstacle">What keeps a server without an ensemble from those it is connected with.</param>
-    /// <param name="awaited">The servers in the configuration of such a server with which it is not connected.</param>
+    /// <param name="joinObstacle">Why a server that has no cluster yet cannot join the servers that it is connected to.</param>
+    /// <param name="awaited">The configured servers that such a server is not connected to.</param>
     public static List<Problem> Check(ServerStatus status, string? joinObstacle, IReadOnlyList<MemberStatus> awaited)
     {
         var members = status.Members.Concat(awaited).ToList();
@@ -36,7 +36,7 @@ internal static class EnsembleRules
         return [.. problems.OfType<Problem>()];
     }
 
-    /// <summary>Finds the mistakes that keep a server apart from the members in its server lines.</summary>
+    /// <summary>Finds the mistakes that isolate a server from the members in its server lines.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="options">Its configuration.</param>
     /// <param name="list">Its member list; null if it has none yet.</param>
@@ -54,8 +54,10 @@ internal static class EnsembleRules
         return problems.OfType<Problem>();
     }
 
-    /// <summary>Checks the callers of a member whose list may be outdated: it has only founders, or lacks a majority.</summary>
-    /// <remarks>With TLS they get no link, so the kernel cannot learn whether they have the data of a former ensemble.</remarks>
+    /// <summary>
+    /// Reports connections from unlisted servers if the member list may be outdated: it was never reconfigured, or there is no majority.
+    /// </summary>
+    /// <remarks>With TLS, unlisted servers get no link, so the kernel cannot learn whether they hold a previous cluster's data.</remarks>
     public static IEnumerable<Problem> CheckUnlisted(IEnumerable<UnlistedCall> calls, MemberList? list, bool hasMajority)
     {
         if (list is null || (list.IsReconfigured && hasMajority))
@@ -68,7 +70,9 @@ internal static class EnsembleRules
                 "Run quorate status on its machine.");
     }
 
-    /// <summary>Finds the servers that call other members, except the <paramref name="known"/> ones, which call this one.</summary>
+    /// <summary>
+    /// Finds non-members that connect to other members, except the <paramref name="known"/> ones, which also connect to this server.
+    /// </summary>
     public static IEnumerable<Problem> CheckStrangers(ServerStatus status, MemberList? list, IEnumerable<ServerId> known)
     {
         var expected = status.Members.Select(static member => member.Id).Concat(known.Select(static id => (int)id.Value)).ToHashSet();
@@ -86,7 +90,7 @@ internal static class EnsembleRules
         }
     }
 
-    /// <summary>Finds the limits that are reached. Those of another voter count, because they apply as soon as it leads.</summary>
+    /// <summary>Finds the limits that are reached. Other voters' limits count too, because they apply once that voter leads.</summary>
     /// <param name="used">The size of the state.</param>
     /// <param name="limits">The limits that the leader has set.</param>
     /// <param name="members">The members, with their own limits.</param>
@@ -103,7 +107,7 @@ internal static class EnsembleRules
             yield return LimitReached(limit, " in the new configuration", " after a restart");
     }
 
-    /// <summary>Compares the members with those that this server wants; null if they agree, or if it has no usable file.</summary>
+    /// <summary>Compares the current members with the desired members; null if they agree or there is no usable members file.</summary>
     public static Problem? CheckWantedMembers(ServerStatus status, Membership? inFile)
     {
         if (inFile is null || status.Members.Count == 0)

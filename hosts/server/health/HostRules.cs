@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>The rules for the ports, the certificates and the log of a server.</summary>
 internal static class HostRules
 {
-    /// <summary>The words for --changing that are no keys: other files in the configuration, and the renewal of certificates.</summary>
+    /// <summary>The --changing arguments that are not keys: a switch to different credential files, and certificate renewal.</summary>
     public const string ConfigFile = "zoo.cfg", Certificates = "certificates";
 
     public static Problem Describe(PortFault fault)

@@ -12,7 +12,7 @@ namespace Quorate.Hosts.Embedded;
 /// <param name="CannotWrite">Whether its last test of the disks has failed, or hangs.</param>
 /// <param name="SecureClients">Its <see cref="ServerListeners.BoundSecureClients"/>.</param>
 /// <param name="CannotCreate">Whether it would stop, or could not start again, when it needs its next file.</param>
-/// <param name="Contacts">Its <see cref="PeerLinks.Contacts"/>. A report from before a reconfig or a restart lacks the new one.</param>
+/// <param name="Contacts">Its <see cref="PeerLinks.Contacts"/>. A report from before a reconfig or a restart lacks the new contact.</param>
 /// <param name="Limits">The limits that it would set as a leader.</param>
 /// <param name="Attempts">Its <see cref="PeerLinks.Attempts"/>.</param>
 /// <param name="Foreign">Its <see cref="EnsembleReport.OfOtherEnsemble"/>.</param>
@@ -25,7 +25,7 @@ internal sealed record HostStatus(
     IReadOnlyList<ContactAttempt>? Attempts = null, IReadOnlyList<int>? Foreign = null, IReadOnlyList<int>? Unlisted = null,
     string? AppliedClients = null)
 {
-    /// <summary>The memory of its clients; null until it has recovered.</summary>
+    /// <summary>Its client memory usage; null until it has recovered.</summary>
     public ClientLoad? ClientLoad { get; init; }
 
     /// <summary>Its <see cref="Server.DegradedLinks"/>.</summary>

@@ -13,7 +13,7 @@ internal static class MemberRules
     public static string? Explain(MemberStatus member, ServerStatus status) =>
         Check(member, status) is { } problem ? $"{problem.Detail} {problem.Advice}" : null;
 
-    /// <summary>Passes on what another member has found on its machine, also with a code that this release does not know.</summary>
+    /// <summary>Relays the problems that another member found on its machine, even those with a code unknown to this release.</summary>
     public static IEnumerable<Problem> ReportedBy(int member, HostStatus host) =>
         from problem in host.Problems ?? []
         where problem is { Code: not null }
@@ -65,7 +65,7 @@ internal static class MemberRules
         + $"Either it is not responding at {member.PeerAddress}, or that name resolves to a second server with this id.",
         "Check that server's myid and server lines.");
 
-    /// <summary>Says why a member does not take part at all.</summary>
+    /// <summary>Returns why a member is not participating at all.</summary>
     private static Problem? FindAbsence(MemberStatus member, ServerStatus status) => member switch
     {
         { HasOtherEnsemble: true } => Describe(
@@ -112,12 +112,12 @@ internal static class MemberRules
             ProblemKinds.MemberUnreachable, member, $"is not connected{why}.", "Start it, or check its address and the firewall.");
     }
 
-    /// <summary>Names the command that accepts another data folder only if a leader could accept one.</summary>
+    /// <summary>Suggests the replace command only if there is a leader that could accept the new data directory.</summary>
     private static string AdviceForOtherDisk(MemberStatus member, ServerStatus status)
     {
         const string Mount = "If the previous directory is not mounted, mount it and restart the member.";
 
-        // A leader steps down only a moment after it has lost its majority.
+        // Check the majority too: a leader stays in office for a moment after losing it.
         var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
         if (lacksLeader)
             return Mount;
@@ -125,7 +125,7 @@ internal static class MemberRules
         return $"{Mount} If it is lost, accept the new one{place}: quorate members replace {member.Id}";
     }
 
-    /// <summary>Says why a member that takes part does not work in full.</summary>
+    /// <summary>Returns why a participating member is degraded.</summary>
     private static Problem? FindDegradation(MemberStatus member, int self) => member switch
     {
         { Host.CannotWrite: true } => DiskRules.CannotWrite(member.Id, $"Member {member.Id}"),

@@ -17,10 +17,13 @@ internal sealed record MemberStatus
 
     public bool IsConnected { get; init; }
 
-    /// <summary>Whether another data folder than the member's is in use under its id.</summary>
+    /// <summary>Whether the server with this id is running on a different data directory than the member had.</summary>
     public bool HasOtherDisk { get; init; }
 
-    /// <summary>A member that began on a copy of the same folder. Set for one at a time, so that no majority is emptied.</summary>
+    /// <summary>
+    /// Another member that started from a copy of the same directory. Reported for one member at a time, so that the operator does not wipe
+    /// a majority.
+    /// </summary>
     public int? SharesDiskIdWith { get; init; }
 
     /// <summary>Whether a server of another ensemble runs under its id.</summary>
@@ -44,7 +47,7 @@ internal sealed record MemberStatus
     /// <summary>The members that have answered, and have not reached it at its address lately, or since its start.</summary>
     public IReadOnlyList<int>? NotReachedBy { get; init; }
 
-    /// <summary>What one of those has tried last; null if none has said it.</summary>
+    /// <summary>The last connection attempt by one of the members that have not reached it; null if none reported one.</summary>
     public ContactAttempt? LastAttempt { get; init; }
 
     // What the member says about itself; null if it did not answer.
@@ -52,7 +55,7 @@ internal sealed record MemberStatus
     /// <summary>The mode, as in srvr; empty if it serves no clients.</summary>
     public string? Mode { get; init; }
 
-    /// <summary>The number of entries that it has not applied, and the leader has.</summary>
+    /// <summary>How many entries it is behind the leader in applying the log.</summary>
     public long? Lag { get; init; }
 
     /// <summary>The number of connected clients.</summary>
@@ -64,7 +67,7 @@ internal sealed record MemberStatus
     /// <summary>The members that have answered, and with which it has no link.</summary>
     public IReadOnlyList<int>? NotConnectedTo { get; init; }
 
-    /// <summary>Its disk and its certificates; also null for a release that does not tell them.</summary>
+    /// <summary>Its disk and its certificates; also null for a release that does not report them.</summary>
     public HostStatus? Host { get; init; }
 }
 

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>What speaks against a server as a new member.</summary>
-/// <param name="IsStuck">Whether it says that its disk fails, or has less room than a member needs.</param>
-/// <param name="OtherAccess">A setting by which it admits other clients than this server; null for none.</param>
+/// <summary>The reasons not to add a server as a member.</summary>
+/// <param name="IsStuck">Whether it reports a failing disk or too little free space.</param>
+/// <param name="OtherAccess">An access control setting in which it differs from this server; null for none.</param>
 internal sealed record NewcomerStatus(bool IsStuck, string? OtherAccess);

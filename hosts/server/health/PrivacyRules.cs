@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rules for what a caller who may not see settings learns from the status.</summary>
+/// <summary>Redacts the status for a caller who may not see settings.</summary>
 internal static class PrivacyRules
 {
     private const string AskAMember = "Run quorate status on a member.";
@@ -15,7 +15,7 @@ internal static class PrivacyRules
         ProblemKinds.DiskFails, ProblemKinds.NameUnknown, ProblemKinds.NameServerSilent, ProblemKinds.LinkDegraded,
     ];
 
-    /// <summary>Removes all that can name folders, files or keys. Problems that tell of settings are only counted.</summary>
+    /// <summary>Removes everything that can reveal paths or keys. Problems that reveal settings are only counted.</summary>
     public static ServerStatus WithoutSettings(ServerStatus status)
     {
         var problems = CodesOfState(status.Problems);

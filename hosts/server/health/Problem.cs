@@ -28,7 +28,7 @@ internal sealed record ProblemKind(string Code, Severity Severity)
 /// <param name="Severity">The severity of its kind.</param>
 /// <param name="Member">The id of the member that has the problem; null for the ensemble.</param>
 /// <param name="Detail">What is wrong.</param>
-/// <param name="NextStep">What to do; empty if the detail is a message of the log or of a refused start, which says that itself.</param>
+/// <param name="NextStep">What to do; empty if the detail is a log or startup message that already includes the remedy.</param>
 internal sealed record Problem(string Code, Severity Severity, int? Member, string Detail, string NextStep)
 {
     /// <summary>The keys whose rolling change causes this problem for a while.</summary>
@@ -42,13 +42,13 @@ internal sealed record Problem(string Code, Severity Severity, int? Member, stri
     [JsonIgnore]
     public string Text => $"{Detail} {NextStep}".Trim();
 
-    /// <summary>The next step, and where the guide has the others. It is for a message that does not show the code.</summary>
+    /// <summary>The next step with a reference to the guide, for messages that do not otherwise show the problem code.</summary>
     [JsonIgnore]
     public string Advice => $"{NextStep} See {Wording.Guide}, {Code}.".Trim();
 
     public bool Is(ProblemKind kind) => Code == kind.Code;
 
-    /// <summary>Returns this problem as one that a rolling change of any of some keys explains.</summary>
+    /// <summary>Marks this problem as expected during a rolling change of any of the given keys.</summary>
     public Problem WhileChanging(params string[] keys) => this with { ExpectedWhileChanging = keys };
 
     public override string ToString() => Text;

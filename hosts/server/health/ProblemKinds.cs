@@ -1,7 +1,7 @@
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>The catalogue of problems. Situations with the same remedy share a kind.</summary>
-/// <remarks>An error holds up a rolling restart. So it must endanger the next restart, or need an operator.</remarks>
+/// <remarks>An error blocks a rolling restart, so use it only for problems that endanger the next restart or need an operator.</remarks>
 internal static class ProblemKinds
 {
     // The ensemble

@@ -10,7 +10,7 @@ internal static class RestartRules
     public static bool ForbidsRestart(Problem problem, params IEnumerable<string> changing) =>
         problem.Severity is not Severity.Note && !problem.ExpectedWhileChanging.Intersect(changing).Any();
 
-    /// <summary>Whether a check of the configuration would only find a problem again, and give worse advice.</summary>
+    /// <summary>Whether to skip the configuration check, because it would report the same problem with less useful advice.</summary>
     public static bool PreventsCheck(Problem problem) => problem.Is(ProblemKinds.DirectoryHangs) || problem.Is(ProblemKinds.MyidChanged);
 
     public static Problem WouldFail(string refusal) => ProblemKinds.RestartWouldFail.With(
@@ -35,7 +35,7 @@ internal static class RestartRules
         $"After a restart, this server would listen at {next} instead of {used}, where other members reach it.",
         $"Undo the change. If the move is intended: quorate status --changing server.{id}").WhileChanging($"server.{id}");
 
-    /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
+    /// <summary>Describes a server line that has changed since startup and no longer points to the running member.</summary>
     public static Problem WrongLine(EnsembleMember line, string why, bool isOwn)
     {
         const string Correct = "Correct the line. If that member is moving there, restart it first";
@@ -47,7 +47,9 @@ internal static class RestartRules
         return ProblemKinds.RestartWrongLine.With(detail, $"{Correct}. With TLS, it needs a certificate for both of its hosts.");
     }
 
-    /// <summary>Finds each way in which clients would lose a port. One must not hide another, since --changing can exempt it.</summary>
+    /// <summary>
+    /// Finds each way in which clients would lose a port. All are reported, because --changing can exempt each one separately.
+    /// </summary>
     public static IEnumerable<Problem> CheckClientPort(ListenAddress? now, ListenAddress? next, string key, bool hasRemoteMembers)
     {
         if (now is null)

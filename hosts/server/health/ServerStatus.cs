@@ -35,10 +35,10 @@ internal sealed record ServerStatus
 
     public string? DataLogDir { get; init; }
 
-    /// <summary>The blocks that all files in the folders of data and journal take, in bytes.</summary>
+    /// <summary>The disk space allocated to all files in the data and journal directories, in bytes.</summary>
     public long UsedBytes { get; init; }
 
-    /// <summary>The free space on the device of the data folder, or of the journal if that has less; null if neither tells it.</summary>
+    /// <summary>The free space on the data or journal device, whichever has less; null if neither reports it.</summary>
     public long? FreeBytes { get; init; }
 
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>

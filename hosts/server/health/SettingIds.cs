@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The ids by which members compare their settings. A setting that one key sets has that key as its id.</summary>
+/// <summary>The ids by which members compare their settings. If a single key controls a setting, the key is its id.</summary>
 internal static class SettingIds
 {
-    /// <summary>Begins a value that is a hash of secrets or of the content of a file. No message shows it.</summary>
+    /// <summary>The prefix of a value that is a hash of secrets or file contents. Such values never appear in messages.</summary>
     public const char Hashed = '#';
 
     public const string AcceptedSecrets = "quorate.peerSecretFile";
@@ -13,7 +13,9 @@ internal static class SettingIds
     public const string MemberAuthority = "member-authority";
     public const string ClientAuthority = "client-authority";
 
-    /// <summary>Present if a member's own certificate is in its trust store. It qualifies the authority, and is not compared.</summary>
+    /// <summary>
+    /// Present if a member's own certificate is in its trust store. It is not compared itself, but relaxes the CA comparison.
+    /// </summary>
     public const string PinnedCertificate = "pinned-certificate";
 
     /// <summary>Returns the name of a setting for people, and the keys that change it.</summary>

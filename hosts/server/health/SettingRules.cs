@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>The rules for the settings and secrets that must be alike on all members.</summary>
 internal static class SettingRules
 {
-    /// <summary>Returns a problem for each setting in which the members differ that have reported it.</summary>
+    /// <summary>Returns a problem for each setting that differs among the members that reported it.</summary>
     public static IEnumerable<Problem> Differences(IEnumerable<MemberStatus> members)
     {
         var settings =
@@ -23,7 +23,7 @@ internal static class SettingRules
         }
     }
 
-    /// <summary>Finds the first member whose secret another does not accept. No step of a planned change has that.</summary>
+    /// <summary>Finds the first member whose secret another does not accept. This never happens during a correct secret rotation.</summary>
     public static Problem? RefusedSecret(IReadOnlyList<MemberStatus> members)
     {
         foreach (var member in members)
@@ -42,7 +42,7 @@ internal static class SettingRules
         return null;
     }
 
-    /// <summary>Names a setting that decides whether clients need an identity, and in which two servers differ; null for none.</summary>
+    /// <summary>Returns the name of an access control setting that differs between two servers; null for none.</summary>
     public static string? FindOtherAccess(Dictionary<string, string> own, Dictionary<string, string>? other)
     {
         string[] ofAccess = ["quorate.closed", SettingIds.RequiredSchemes, "skipACL", "ssl.clientAuth"];

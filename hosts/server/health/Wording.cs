@@ -3,7 +3,9 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>The words that several messages for operators share.</summary>
 internal static class Wording
 {
-    /// <summary>The page with a section for each code. Steps that can destroy data are only there, beside their conditions.</summary>
+    /// <summary>
+    /// The page with a section for each code. Steps that can destroy data appear only there, along with their preconditions.
+    /// </summary>
     public const string Guide = "hosts/docs/operating/problems.md";
 
     /// <summary>Where an operator finds the way out if too many disks are lost.</summary>

@@ -18,7 +18,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     private IListener? _current;
     private ListenAddress? _address;    // of the current listener
     private ListenAddress? _wanted;
-    private volatile ListenAddress? _misnamed;   // the current address, if its name no longer leads here
+    private volatile ListenAddress? _misnamed;   // the current address, if its name no longer resolves to this machine
     private Task _lookUp = Task.CompletedTask;
     private bool _mayBeSwapped, _isRunning, _isMoving, _isDisposed, _isStale;
 
@@ -43,7 +43,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     /// <summary>
     /// Binds the first port. If a port from the member list is in use, the server starts anyway: its list may be out of date, and the other
-    /// members have a newer one. A member also waits for its own name, which a new pod or machine often gets after its start.
+    /// members have a newer one. A member also waits for its own host name to resolve, since a new pod or machine often gets its DNS record
+    /// after it starts.
     /// </summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public void Bind(ListenAddress address, bool isMember)
@@ -68,7 +69,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
     }
 
-    /// <summary>Says so if the host is a name with a loopback address, as that of the machine is on Debian; otherwise null.</summary>
+    /// <summary>Returns a fault if the host name resolves to loopback, as a machine's own name does on Debian; otherwise null.</summary>
     public PortFault? FindLoopbackName()
     {
         if (Address is not { } address || !IPAddress.IsLoopback(address) || HostName.IsLoopback(_address?.Host ?? ""))
@@ -98,7 +99,9 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
             }
         });
 
-    /// <summary>Says so if the machine or the name has lost the address, which the socket does not notice; otherwise null.</summary>
+    /// <summary>
+    /// Returns a fault if the bound address no longer belongs to this machine or host name, which the socket cannot detect.
+    /// </summary>
     public PortFault? FindLostAddress()
     {
         var address = Address;
@@ -119,7 +122,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     /// <summary>Moves to another address, as soon as that can be bound.</summary>
     /// <param name="address">The new address.</param>
-    /// <param name="mayBeSwapped">Whether another member releases this port, and may wait for the current one.</param>
+    /// <param name="mayBeSwapped">Whether another member is releasing the new port and may be waiting for our current one.</param>
     public void Move(ListenAddress address, bool mayBeSwapped)
     {
         lock (_gate)
@@ -185,7 +188,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     private async Task Replace(ListenAddress address)
     {
-        // Once, and first: no port may be closed while a name server is slow.
+        // Resolve once, up front, so that the port is never left closed during a slow DNS lookup.
         address = address with { Found = await HostConnector.OnOwnThread(address.LookUp) };
         try
         {

@@ -27,17 +27,21 @@ internal sealed class ServerListeners(
     /// <summary>The endpoint for other members; null in an ensemble of one.</summary>
     public IPEndPoint? Peers => _peers?.Local;
 
-    /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
+    /// <summary>The listen address of the plaintext client port; null while it is not open.</summary>
     public IPAddress? PlainClients => _clients?.Address;
 
-    /// <summary>That port as host:port; empty while it is not bound or its address is lost, and null if the server has none.</summary>
+    /// <summary>
+    /// The plaintext client port as host:port; empty while it is not bound or its address is lost, and null if the server has none.
+    /// </summary>
     public string? BoundClients => _clients?.Bound;
 
     /// <summary>The same for the port with TLS.</summary>
     public string? BoundSecureClients => _secureClients?.Bound;
 
-    /// <summary>This server's client address in the member list, if its port is where that asks for; otherwise empty.</summary>
-    /// <remarks>Others cannot tell that from the port, because clientPortAddress narrows a line without a host.</remarks>
+    /// <summary>This server's client address from the member list, if the port is bound accordingly; otherwise empty.</summary>
+    /// <remarks>
+    /// Other members cannot infer this from the bound address, because clientPortAddress restricts a line that has no host.
+    /// </remarks>
     public string AppliedClients => Volatile.Read(ref _list) is { } list
         && string.Equals(BoundClients, MemberListPorts.Clients(options, list)?.ToString(), StringComparison.OrdinalIgnoreCase)
         ? list.Members.FirstOrDefault(it => it.Id == options.Settings.Id)?.ClientAddress ?? "" : "";
@@ -48,9 +52,10 @@ internal sealed class ServerListeners(
     /// <exception cref="StartRefusedException">A configured port cannot be bound. The message says what to change.</exception>
     public void Bind()
     {
-        // A name server may be slow, and the kernel thread takes the lock.
+        // Bind outside the lock: DNS may be slow, and the kernel thread takes the same lock.
         var list = Volatile.Read(ref _list);
-        // Only a running member learns a corrected list, and after a takeover it is the only service.
+        // Port conflicts must not fail startup if they come from the member list, because only a running member learns a corrected list, or
+        // during a takeover, after which this is the only service.
         if (options.BeforeServing is null)
             ListenAddress.RefuseShared(Array.FindAll(MemberListPorts.All(options, list), static it => !it.IsListed));
         Bind(_secureClients, options.SecureClients);   // first, because the list may name this port for plain clients

@@ -16,7 +16,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
     /// <summary>Cancelled when the gate has dismissed the connection.</summary>
     public CancellationToken Dismissed => _dismissed.Token;
 
-    /// <summary>Enters the gate. Returns false if the gate has no room, or has stopped.</summary>
+    /// <summary>Enters the gate. Returns false if the gate is full, or has stopped.</summary>
     public bool TryEnter(int? room)
     {
         using var access = gate.Lock();
@@ -24,7 +24,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         return Dismissal == Dismissal.None;
     }
 
-    /// <summary>Continues in a step. The result is false if the connection was dismissed instead.</summary>
+    /// <summary>Resumes the caller in its next step. The result is false if the connection was dismissed instead.</summary>
     public Turn TakeTurn() => new(this);
 
     /// <inheritdoc cref="AdmissionGate.TryOpen"/>
@@ -60,7 +60,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         if (!SocketPeek.HasEnded(socket))
             return false;
         if (NeedsSlot)
-            return true;   // TLS needs a second message of the client
+            return true;   // a TLS handshake cannot finish without another client message
         Span<byte> buffer = stackalloc byte[FirstBytes.Max];
         var unread = SocketPeek.Unread(socket, buffer);
         return unread.Length < buffer.Length && FirstBytes.AskOnlyForSession(unread);   // the scheduler checks longer requests
@@ -79,7 +79,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         });
     }
 
-    /// <summary>Ends the wait for a turn if there is one, which needs no exception. Otherwise cancels the token.</summary>
+    /// <summary>Resumes a pending wait for a turn, which avoids an exception. Otherwise cancels the token.</summary>
     public override void Dismiss() => gate.Workers.Post(TakeContinuation() ?? _dismissed.Cancel);
 
     private Action? TakeContinuation() => Interlocked.Exchange(ref _continuation, null);
@@ -96,7 +96,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         access.Gate.RequestTurn(this, access.Now);
     }
 
-    /// <summary>The wait for a turn. Code that runs in a step already goes on.</summary>
+    /// <summary>The awaiter for a turn. It completes synchronously if the caller is already in a step.</summary>
     public readonly struct Turn(PendingSocket pending) : INotifyCompletion
     {
         public bool IsCompleted => t_inStep == pending;

@@ -27,7 +27,7 @@ internal sealed class ClientListener(
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
 
-    /// <summary>Other systems keep the first length of a backlog, or refuse the clients beyond it.</summary>
+    /// <summary>Linux only: other systems cannot resize a listen backlog, or reject connections that overflow it.</summary>
     private static bool CanPace => OperatingSystem.IsLinux();
 
     private bool NeedsTls => tls is not null && !AcceptsPlain;
@@ -94,7 +94,7 @@ internal sealed class ClientListener(
         socket.Dispose();
     }
 
-    /// <summary>Returns how many connections may be before the end of their TLS handshake: as many as are still free.</summary>
+    /// <summary>Returns the limit on connections that have not finished their TLS handshake: the remaining connection capacity.</summary>
     private int? Room()
     {
         if (tls is null)
@@ -103,7 +103,10 @@ internal sealed class ClientListener(
         return (int)Math.Max(RoomMin, Math.Min(limiter.Max, descriptors) - limiter.Count);
     }
 
-    /// <summary>Starts the receive loop. It does not wait for the end, since each waiting method takes memory for each client.</summary>
+    /// <summary>
+    /// Admits the connection and starts its receive loop. The loop is not awaited, because each suspended async method costs memory per
+    /// client.
+    /// </summary>
     private async Task Serve(PendingSocket pending, IPEndPoint remote)
     {
         var socket = pending.Socket;
@@ -112,7 +115,7 @@ internal sealed class ClientListener(
         {
             if (pending.TryEnter(Room()) && await Open(pending, plain, remote) is { } client)
             {
-                // A receive of .NET can complete at once, again and again. The loop would then keep a worker of the gate.
+                // .NET receives can keep completing synchronously. Yield, or the loop could occupy a gate worker indefinitely.
                 if (pending.NeedsSlot || plain is not PolledTransport)
                     await Task.Yield();
                 client.Ended = () => Release(socket, remote, TimeSpan.Zero);
@@ -146,7 +149,7 @@ internal sealed class ClientListener(
         var isTls = NeedsTls || (tls is not null && first[0] == HandshakeStream.HandshakeRecord);
         var kind = isTls ? FrameKind.NeedMore : FirstBytes.KindOf(first);
         pending.NeedsSlot = isTls;
-        // Operators and probes need their answers most while others wait.
+        // Four-letter words skip the queue: operators and probes need answers most when the server is overloaded.
         if (kind != FrameKind.FourLetterWord && !await pending.TakeTurn())
             return null;
         socket.NoDelay = true;
@@ -162,7 +165,10 @@ internal sealed class ClientListener(
         };
     }
 
-    /// <summary>Waits for the first bytes or the end. A socket that has once waited in .NET wakes its thread for each request.</summary>
+    /// <summary>
+    /// Waits for the first bytes or a close. Uses the poller where possible: after a single async .NET wait on a socket, every request also
+    /// wakes .NET's polling thread.
+    /// </summary>
     private async ValueTask WaitForBytes(PendingSocket pending, PlainTransport plain)
     {
         if (tls is not null || plain is not PolledTransport)

@@ -1,7 +1,7 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// The host's part of the budget for clients: it tells the server what the buffers hold, and limits them to the room that the server leaves
+/// The host's part of the client memory budget. Reports buffer usage to the server, and limits the buffers to the remaining budget
 /// (kernel/docs/design/flow.md#the-budget-of-clients). Kernel thread only.
 /// </summary>
 internal sealed class ClientMemory(Settings settings, Limits limits, ClientServices services, ConnectionLimiter connections)
@@ -17,20 +17,22 @@ internal sealed class ClientMemory(Settings settings, Limits limits, ClientServi
 
     private Instant _looksAt = Instant.Never;
 
-    /// <summary>What the system holds. It is measured often enough for the part of the budget that large reads leave free.</summary>
+    /// <summary>
+    /// The memory in OS socket buffers. It is measured often enough that unmeasured growth fits in the headroom that large reads leave.
+    /// </summary>
     public SocketMemory Sockets { get; } = new(limits.ClientBytes / 32);
 
     /// <summary>When the next batch must run at the latest.</summary>
     public Instant NextDeadline => Instant.Earlier(_looksAt, Sockets.NextDeadline);
 
-    /// <summary>Returns what the buffers of the process and of the system hold now, if the scheduler has queued so many bytes.</summary>
+    /// <summary>Returns the current size of the process and OS buffers, including the bytes that the scheduler has queued.</summary>
     public HostBuffers Measure(Server server, long queuedBytes)
     {
         var own = MeasureHeap(server, queuedBytes);
         return HostBuffers.Rounded(own.Replies + Sockets.SendBytes, own.PartialRequests, own.Other + Sockets.ReceiveBytes);
     }
 
-    /// <summary>Sets the limits of the buffers, and evicts the clients beyond them. Call it after the flush of a batch.</summary>
+    /// <summary>Updates the buffer limits, and evicts clients that exceed them. Call it after flushing a batch.</summary>
     public void Enforce(Server server, long queuedBytes, Instant now)
     {
         _looksAt = Instant.Never;

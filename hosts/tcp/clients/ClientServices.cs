@@ -36,7 +36,7 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
     public static LargeReceiveBuffers CreateLargeReceiveBuffers(Limits limits) =>
         new((int)Math.Clamp(limits.ClientBytes / 2 / SystemBuffers.LargeReceiveBytes, 1, int.MaxValue));
 
-    /// <summary>Creates a gate that leaves one processor to the clients that are served, and wakes the kernel with its reports.</summary>
+    /// <summary>Creates a gate that leaves one CPU for established clients, and wakes the kernel when its report changes.</summary>
     public static SocketGate CreateGate(Settings settings, Limits limits, Mailbox<QueuedInput> mailbox) =>
         new("quorate gate", AdmissionLimits.ForClients(settings, limits, workers: Math.Max(1, Environment.ProcessorCount - 1)))
         {

@@ -44,11 +44,11 @@ internal sealed class ClientSocket : ScheduledConnection
     private readonly ClientServices _services;
     private FrameSplitter _splitter;
     private int _receiveBytes = ReceiveBytesMin;
-    private RequestBudget _budget;   // the budget of logins, until the kernel has confirmed the login
+    private RequestBudget _budget;   // the login budget, until the kernel has confirmed the login
     private RequestBudget.Share? _largeRequest;
     private volatile bool _hasLoggedIn;
     private LargeReceiveBuffers.Claim? _largeReceiveBuffer;
-    private Instant _reportsProgressAt = Instant.Origin;   // of the thread that sends
+    private Instant _reportsProgressAt = Instant.Origin;   // used only by the sending thread
     private bool _hasAskedWord;
     private PauseReasons _pauseReasons;
     private int _queuedBytes;
@@ -86,7 +86,7 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>The unsent replies.</summary>
     public SocketOutput Output { get; }
 
-    /// <summary>What the system holds for the socket; null where that is unknown.</summary>
+    /// <summary>The socket's OS buffers; null where they cannot be measured.</summary>
     public SystemBuffers? SystemBuffers { get; init; }
 
     /// <summary>Whether reading is paused.</summary>
@@ -107,7 +107,9 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
 
-    /// <summary>How long the last replies wait for their reader. The reader of a four-letter word may be a person with a pager.</summary>
+    /// <summary>
+    /// How long a closing connection waits for its last replies to be read. Four-letter words get longer, since a person may use a pager.
+    /// </summary>
     private TimeSpan CloseTimeout => TimeSpan.FromSeconds(_hasAskedWord && !_serverStops ? 20 : 2);
 
     private bool MustLogIn => _budget == _services.Logins;
@@ -210,7 +212,7 @@ internal sealed class ClientSocket : ScheduledConnection
         _transport.Dispose();
     }
 
-    /// <summary>Resets the connection to get back what the system holds for it. Kernel thread only.</summary>
+    /// <summary>Resets the connection to free its OS socket buffers. Kernel thread only.</summary>
     public void EvictFromSystem()
     {
         HostLog.ClientRefused(_services.Log, Remote, "client sockets are using too much memory in total (quorate.maxClientBytes)");
@@ -294,7 +296,9 @@ internal sealed class ClientSocket : ScheduledConnection
         }
     }
 
-    /// <summary>Waits until the kernel has handled the earlier frames, and leaves the budget of logins if they were a login.</summary>
+    /// <summary>
+    /// Waits until the kernel has handled the earlier frames, and leaves the login budget if they authenticated the client.
+    /// </summary>
     /// <returns>False if the server has ended.</returns>
     private async ValueTask<bool> CheckLogin()
     {
@@ -332,7 +336,7 @@ internal sealed class ClientSocket : ScheduledConnection
         }
     }
 
-    /// <summary>Finds the length of all complete frames, or of one four-letter word, and what ended the search.</summary>
+    /// <summary>Finds the total length of the complete frames, or of one four-letter word. Returns why splitting stopped.</summary>
     private FrameKind Split(ReadOnlySpan<byte> buffered, out int whole)
     {
         whole = 0;
@@ -382,7 +386,7 @@ internal sealed class ClientSocket : ScheduledConnection
 
     private void OnDrained() => _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.Tick, this));
 
-    /// <summary>Tells the kernel that a client whose pings it cannot read is alive.</summary>
+    /// <summary>Tells the kernel that a paused client is alive: its pings are not being read, but it is consuming replies.</summary>
     private void OnProgressed()
     {
         var now = SystemClock.Instant();
@@ -422,7 +426,7 @@ internal sealed class ClientSocket : ScheduledConnection
         Ended?.Invoke();
     }
 
-    /// <summary>Discards what the client still sends, and then closes. A reset at once could hide the earlier replies.</summary>
+    /// <summary>Discards what the client still sends, and then closes. An immediate reset could lose earlier replies.</summary>
     private async Task DiscardAndClose(string fault)
     {
         _isClosing = true;

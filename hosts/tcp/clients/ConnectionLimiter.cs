@@ -26,7 +26,7 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
     /// <summary>The number of connections for which there is memory.</summary>
     public long Affordable { get => Volatile.Read(ref _affordable); set => Volatile.Write(ref _affordable, value); }
 
-    /// <summary>Whether the total is reached, or descriptors were missing just now.</summary>
+    /// <summary>Whether the connection limit is reached, or file descriptors ran out recently.</summary>
     public ConnectionShortage Shortage
     {
         get
@@ -58,7 +58,7 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
         }
     }
 
-    /// <summary>Removes a connection from the total at once, and from the count of its address after a delay.</summary>
+    /// <summary>Removes a connection from the total immediately, and from the count of its address after a delay.</summary>
     public async Task Leave(IPAddress address, TimeSpan delay = default)
     {
         lock (_gate)

@@ -1,10 +1,10 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The large receive buffers of client sockets. When none is free, a busy client takes that of an idle one. Thread-safe.</summary>
+/// <summary>Rations large socket receive buffers. When none is free, a busy client takes an idle client's buffer. Thread-safe.</summary>
 /// <remarks>
-/// A buffer that shrinks can cost its client a retransmission, so an idle client keeps it until another client needs it. A client whose
-/// segments are larger than jumbo frames would stay slow, so it keeps its buffer permanently. Such clients are on the same machine, and
-/// leave a quarter to the others.
+/// Shrinking a buffer can cause a retransmission, so an idle client keeps its buffer until another client needs it. A client whose TCP
+/// segments are larger than jumbo frames would stay slow after a shrink, so it keeps its buffer permanently. Such clients are on the same
+/// machine, and may hold at most three quarters of the buffers.
 /// </remarks>
 /// <param name="capacity">The number of sockets that may have a large buffer; at least 1.</param>
 internal sealed class LargeReceiveBuffers(int capacity)

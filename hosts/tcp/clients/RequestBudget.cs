@@ -16,7 +16,9 @@ internal sealed class RequestBudget(long max)
 
     public long TakenBytes => Interlocked.Read(ref _taken);
 
-    /// <summary>The memory of all connections that read ahead, in bytes. They wait for nothing, so they are not evicted.</summary>
+    /// <summary>
+    /// The total size of all read-ahead buffers, in bytes. Their connections are not waiting for data, so they are not evicted.
+    /// </summary>
     public long AllReadAheadBytes => Interlocked.Read(ref _readAhead);
 
     /// <summary>

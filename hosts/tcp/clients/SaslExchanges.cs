@@ -4,8 +4,8 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Evaluates the sasl packets of clients, and passes the results to the kernel.</summary>
 /// <remarks>
-/// Kerberos reads files, so it runs neither on the kernel thread nor on the thread pool, which serves TLS. The further frames of a client
-/// wait until its packet is evaluated, as if that took no time. A limited number of packets is evaluated at the same time.
+/// Kerberos reads files, so it runs neither on the kernel thread nor on the thread pool, which serves TLS. A client's later frames wait
+/// until its packet is evaluated, so evaluation appears synchronous. A limited number of packets is evaluated at the same time.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Only tasks wait for the semaphore, so it holds nothing to dispose of.")]
 internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mailbox<QueuedInput> mailbox, ILogger log)

@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The memory that the system holds in the sockets of all clients. Kernel thread only.</summary>
+/// <summary>Tracks the memory in the OS socket buffers of all clients. Kernel thread only.</summary>
 /// <remarks>
-/// A measurement costs a system call for each socket. So only those are watched that can hold more than a few kilobytes: so much has passed
-/// through them, or the server does not read from them.
+/// Measuring costs one system call per socket, so a socket is watched only if it could hold more than a few kilobytes: either that much
+/// traffic has passed through it, or the server has stopped reading from it.
 /// </remarks>
 /// <param name="unmeasuredBytesMax">The bytes that may pass through all sockets before they are measured again.</param>
 internal sealed class SocketMemory(long unmeasuredBytesMax)
@@ -40,7 +40,7 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
         Watch(client);
     }
 
-    /// <summary>Includes a socket in the measurements, until it holds next to nothing and is read.</summary>
+    /// <summary>Includes a socket in the measurements, until it is nearly empty and not paused.</summary>
     public void Watch(ClientSocket client)
     {
         if (client.SystemBuffers is not { IsWatched: false } buffers)
@@ -77,8 +77,10 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
         return true;
     }
 
-    /// <summary>Evicts the clients that have taken none of the replies in their sockets since a time.</summary>
-    /// <remarks>A socket that is refilled shows no progress. For its client, the <see cref="OutputBudget"/> decides.</remarks>
+    /// <summary>Evicts the clients that have not read any of their buffered replies since the given time.</summary>
+    /// <remarks>
+    /// A socket that the server keeps refilling shows no progress, so its client is left to the <see cref="OutputBudget"/>.
+    /// </remarks>
     public void EvictStalled(Instant since)
     {
         foreach (var client in _watched)

@@ -10,8 +10,9 @@ internal readonly record struct AuditPosition(long Zxid, long Index, long Number
 
 /// <summary>Remembers across restarts how far the audit log has got. A restart applies the journal again, and continues there.</summary>
 /// <remarks>
-/// A line counts before a queue writes it, so none is repeated. A store waits while the disk stalls, so the kernel thread makes none.
-/// The file is not mapped: a thread that waits for a page would keep the garbage collector, and so all threads, waiting.
+/// A line is recorded before the log queue writes it, so that no line is repeated. Writing the cursor blocks on a stalled disk, so the
+/// kernel thread never does it. The file is not memory-mapped: a thread stuck in a page fault would block the garbage collector, and so all
+/// threads.
 /// </remarks>
 internal sealed class AuditCursor : IDisposable
 {
@@ -27,16 +28,18 @@ internal sealed class AuditCursor : IDisposable
     private (long Zxid, long Index) _applied;
     private long _triedAt;   // when the log began its first write since the last successful one; 0 if there is none
 
-    /// <summary>Counts the lines of a log with a queue, which calls <see cref="Writing"/> and <see cref="Written"/> itself.</summary>
+    /// <summary>
+    /// The pacer of an asynchronous log, if any. Such a log calls <see cref="Writing"/> and <see cref="Written"/> itself.
+    /// </summary>
     public LogPacer? Queue { get; set; }
 
-    /// <summary>The last line that was made.</summary>
+    /// <summary>The position of the last line generated.</summary>
     public AuditPosition Last { get; private set; }
 
     /// <summary>The number of lines that the log has reported as dropped since the start.</summary>
     public long Dropped { get; set; }
 
-    /// <summary>Whether the log has taken no line for some seconds.</summary>
+    /// <summary>Whether log writes have been failing or blocked for several seconds.</summary>
     public bool IsStalled
     {
         get
@@ -50,7 +53,7 @@ internal sealed class AuditCursor : IDisposable
     public void Tries(bool hasSucceeded) =>
         Volatile.Write(ref _triedAt, hasSucceeded ? 0 : _triedAt > 0 ? _triedAt : Environment.TickCount64);
 
-    /// <summary>Says how many lines earlier processes have not written for certain; null if none, or the log has said it.</summary>
+    /// <summary>A message saying how many lines earlier processes may have failed to write; null if none, or once it is logged.</summary>
     public string? Notice { get; private set; }
 
     /// <summary>Opens the file in a locked data folder.</summary>
@@ -78,14 +81,14 @@ internal sealed class AuditCursor : IDisposable
                 + "Writes that it had not started to log are replayed from the journal, unless a snapshot has replaced them.";
     }
 
-    /// <summary>Records that the log has written <see cref="Notice"/>. Until then its lines count at each start.</summary>
+    /// <summary>Records that the log has written <see cref="Notice"/>. Until then every restart reports the missing lines again.</summary>
     public void Reported()
     {
         Written(_opened);
         Notice = null;
     }
 
-    /// <summary>Counts a line, unless the write was applied before and has its line. Returns whether it is new.</summary>
+    /// <summary>Advances the cursor, unless this is a replayed write that was already logged. Returns whether the line is new.</summary>
     public bool TryAdvance(in AuditedRequest request)
     {
         var (zxid, next) = (request.Zxid.Value, (Last.Zxid, Last.Index));
@@ -98,10 +101,10 @@ internal sealed class AuditCursor : IDisposable
         return true;
     }
 
-    /// <summary>Records that the log is about to write the lines up to one.</summary>
+    /// <summary>Records that the log is about to write the lines up to the given position.</summary>
     public void Writing(AuditPosition line) => Store(BegunAt, line);
 
-    /// <summary>Records that the log has written the lines up to one.</summary>
+    /// <summary>Records that the log has written the lines up to the given position.</summary>
     public void Written(AuditPosition line) => Store(WrittenAt, line.Number);
 
     /// <summary>Closes the file, unless a queue may still write lines. Then the end of the process closes it.</summary>

@@ -3,12 +3,12 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Reads the small files that an operator provides, such as a zoo.cfg, keys and secrets.</summary>
 internal static class ConfigFiles
 {
-    /// <summary>The length of the longest path of a configured folder. The checks of a deeper one would take minutes.</summary>
+    /// <summary>The maximum path length of a configured directory. Checking a longer path could take minutes.</summary>
     public const int FolderLengthMax = 1000;
 
     private const int BytesMax = 64 << 20;
 
-    /// <summary>Reads a file that belongs to the configuration. A refusal calls it <paramref name="name"/>, or by its path.</summary>
+    /// <summary>Reads a configuration file. Error messages refer to it by <paramref name="name"/>, or else by its path.</summary>
     public static string ReadFile(string path, string? name = null)
     {
         try
@@ -23,7 +23,7 @@ internal static class ConfigFiles
     }
 
     /// <summary>Reads a file that belongs to the configuration. A pipe would block the reader, and a device may never end.</summary>
-    /// <exception cref="IOException">It is no plain file, is too large, or cannot be read.</exception>
+    /// <exception cref="IOException">It is not a regular file, is too large, or cannot be read.</exception>
     public static byte[] ReadBytes(string path)
     {
         var status = FileStatus.Of(path);

@@ -5,8 +5,8 @@ namespace Quorate.Hosts.Tcp;
 /// server runs.
 /// </summary>
 /// <remarks>
-/// The system holds the locks, so they end with the process in any case. One is on an empty file, which other machines see on NFS, and on
-/// Linux one is on the folder. The process id is in a second file, because some systems do not allow others to read a locked file.
+/// These are OS locks, so they are always released when the process exits. One is on an empty file, so that other machines see it on NFS,
+/// and on Linux another is on the directory. The process id is in a second file, because some systems do not let others read a locked file.
 /// </remarks>
 internal sealed class DataFolder : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class DataFolder : IDisposable
     private const int HeldOnMac = 35;
     private const int HeldOnWindows = unchecked((int)0x80070020);
 
-    /// <summary>The beginnings of the names that a server chooses. Others, such as myid, may be links of the operator.</summary>
+    /// <summary>The prefixes of the files that a server creates. Other files, such as myid, may be symlinks made by the operator.</summary>
     private static readonly string[] OwnNames = [LockName, "quorate.journal-", "quorate.following", "quorate.taken-over",
         "superblock", "tailmark", "journal-", "snapshot-", "set-aside"];
 
@@ -132,7 +132,7 @@ internal sealed class DataFolder : IDisposable
 
     public string LogPath { get; }
 
-    /// <summary>Says which folder is no longer at its path, where the server creates its files; null if both are.</summary>
+    /// <summary>Returns an error if a locked directory is no longer at the path where the server creates files; otherwise null.</summary>
     public string? FindLost()
     {
         var lost = _locks.ToArray().OfType<FolderLock>().FirstOrDefault(static it => it.IsLost);
@@ -217,7 +217,7 @@ internal sealed class DataFolder : IDisposable
         if (!File.Exists($"{Path}/superblock") && near.FirstOrDefault(HasData) is { } other)
             throw MisplacedData(Path, other);
 
-        // In a shared folder such as /tmp, a stranger could otherwise prevent the start.
+        // In a shared directory such as /tmp, another user could otherwise block startup.
         bool HasData(string folder) => File.Exists($"{folder}/superblock")
             && FileStatus.Of($"{folder}/superblock", followsLink: false)?.IsForeign(Path) != true;
     }
@@ -238,21 +238,21 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>
-    /// Refuses to begin with an empty tree if ZooKeeper's data are one level above or below dataDir, or any data are beside it in the
-    /// volume of the image. Changes nothing.
+    /// Refuses to start with an empty tree if ZooKeeper's data is one level above or below dataDir, or if a sibling directory in the
+    /// container's volume holds data. Changes nothing.
     /// </summary>
     /// <remarks>That happens when a container keeps its volume, and gets another image or another zoo.cfg.</remarks>
     /// <param name="dataDir">The folder of the superblock and the snapshots.</param>
     /// <param name="dataLogDir">The folder of the journal.</param>
     /// <param name="isMember">Whether the server is a member of an ensemble.</param>
     /// <param name="imageDataDir">The default of dataDir in the image; null outside of the image.</param>
-    /// <exception cref="StartRefusedException">There are such data, and the folders have none of Quorate.</exception>
+    /// <exception cref="StartRefusedException">Such data exists, and the configured directories hold no Quorate data.</exception>
     public static void RefuseDataNearby(string dataDir, string dataLogDir, bool isMember, string? imageDataDir = null)
     {
         var data = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(dataDir));
         string[] own = [data, dataLogDir];
         var hasOwnData = own.SelectMany(Entries).Any(static path => DiskFiles.FileOf(System.IO.Path.GetFileName(path)) is not null);
-        // The constructor refuses ZooKeeper's data in the folders themselves, and knows the command for them.
+        // ZooKeeper data in the configured directories is left to the constructor, which knows the right import command.
         if (hasOwnData || own.Any(ZooKeeperFiles.HoldData))
             return;
         string?[] above = [System.IO.Path.GetDirectoryName(data), System.IO.Path.GetDirectoryName(Mount.Resolve(data))];
@@ -272,7 +272,7 @@ internal sealed class DataFolder : IDisposable
         var volume = System.IO.Path.GetDirectoryName(dataDir);
         if (imageDataDir is null || volume is null || volume != System.IO.Path.GetDirectoryName(imageDataDir))
             return [];
-        // Servers with folders of their own choice may share a volume.
+        // Servers with a custom dataDir may share a volume, so they check only the default directory.
         return dataDir == imageDataDir ? Entries(volume) : [imageDataDir];
     }
 
@@ -307,7 +307,7 @@ internal sealed class DataFolder : IDisposable
         return System.IO.Path.GetFullPath(dataDir) == Path && System.IO.Path.GetFullPath(dataLogDir ?? dataDir) == LogPath;
     }
 
-    /// <summary>Returns a path as an argument of a command. Another user may have chosen it, and root may paste the command.</summary>
+    /// <summary>Quotes a path for the shell. Another user may have chosen it, and root may paste the command.</summary>
     internal static string Quoted(string path)
     {
         if (OperatingSystem.IsWindows())
@@ -386,7 +386,7 @@ internal sealed class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Whether a server has chosen the name of a file in its folder.</summary>
+    /// <summary>Whether a file name is one that the server itself creates.</summary>
     internal static bool IsOwn(string file) => Array.Exists(OwnNames, name => file.StartsWith(name, StringComparison.Ordinal));
 
     /// <summary>Throws if the output of a command would replace a file of a server, running or not, or could be taken for one.</summary>
@@ -411,7 +411,10 @@ internal sealed class DataFolder : IDisposable
         return Array.Exists(names, name => System.IO.Path.Exists($"{folder}/{name}"));
     }
 
-    /// <summary>Whether the folder's process has another folder with the same journal open, or the lock of a deleted one.</summary>
+    /// <summary>
+    /// Whether this directory is a copy of one in use: the process in its pid file has open either another directory with the same journal
+    /// id, or a deleted lock file.
+    /// </summary>
     private static bool RunsOnOriginal(string folder)
     {
         if (!OperatingSystem.IsLinux())

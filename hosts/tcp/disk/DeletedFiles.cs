@@ -2,9 +2,9 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Closes the handles of deleted files in the background, and frees the space of a large file in steps.</summary>
 /// <remarks>
-/// The last handle of a deleted file frees all its blocks at once. Flushes of other files wait for that, which takes more than 100 ms for
-/// a large snapshot. So such a file is first shortened in steps. Nobody else may see this: a file that has another name, or that is open
-/// elsewhere, as for a backup, is only closed. Only Linux tells that.
+/// Closing the last handle of a deleted file frees all its blocks in one go. That stalls flushes of other files, for more than 100 ms with
+/// a large snapshot. So such a file is first truncated in steps. Nobody else may see the truncation: a file that has another hard link or
+/// is open elsewhere, for example for a backup, is only closed. This can be checked only on Linux.
 /// </remarks>
 internal sealed partial class DeletedFiles
 {
@@ -25,7 +25,7 @@ internal sealed partial class DeletedFiles
             _closed = CloseAfter(_closed, file);
     }
 
-    /// <summary>Frees the remaining space at once, and waits for that.</summary>
+    /// <summary>Frees the remaining space without pacing, and waits until that is done.</summary>
     public void CloseAll()
     {
         Interlocked.Increment(ref _waitingThreads);

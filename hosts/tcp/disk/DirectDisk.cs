@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Processes the outcome of a disk request, and adds further requests.</summary>
 internal delegate void DiskCompletion(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects next);
 
-/// <summary>Executes disk requests at once on the caller's thread, for tools that work on a folder without a server.</summary>
+/// <summary>Executes disk requests synchronously on the caller's thread, for tools that work on a directory without a server.</summary>
 internal sealed class DirectDisk(IDisk disk)
 {
     private readonly Arena _listing = new();

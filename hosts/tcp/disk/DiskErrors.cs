@@ -16,7 +16,9 @@ internal static class DiskErrors
     private const int TooManyOpenFiles = 24;
     private const int WindowsTooManyOpenFiles = unchecked((int)0x80070004);
 
-    /// <summary>Creates the error for a path that leads to the wrong place. Without a number it would count as a full disk.</summary>
+    /// <summary>
+    /// Creates the error for a path that leads to the wrong place. Without an errno, it would be mistaken for a full disk.
+    /// </summary>
     public static IOException WrongPlace(string message) => new(message, StaleOnLinux);
 
     /// <summary>Whether a path leads to the wrong place. Other permissions would not help.</summary>

@@ -35,14 +35,16 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private static readonly TimeSpan DescriptorWait = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];
-    private readonly ConcurrentDictionary<DiskFile, long> _lengths = [];   // what each open file has at least
+    private readonly ConcurrentDictionary<DiskFile, long> _lengths = [];   // the known minimum length of each open file
     private readonly ConcurrentDictionary<ulong, DeletedFiles> _deletedByDevice = [];
     private readonly Lock _settingAside = new();   // files of different threads share the folder
     private volatile SegmentPadding? _padding;   // of the newest segment
     private volatile Exception? _failedFlush;   // the first failure that may affect other files
     private volatile bool _hasWritten;
 
-    /// <summary>The locked folders. No file is created while another folder is at their path: it would be missing after a mount.</summary>
+    /// <summary>
+    /// The locked directories. No file is created while a different directory is at their path, because remounting would hide it.
+    /// </summary>
     public DataFolder? Folders { get; init; }
 
     /// <summary>Checks that recovery can bypass the page cache. A new member has nothing to recover, so it only logs a warning.</summary>
@@ -104,7 +106,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         {
             var lacksDescriptors = DiskErrors.IsOutOfDescriptors(e);
             if (lacksDescriptors)
-                Dispose();   // the start ends, and the runtime needs descriptors to report that
+                Dispose();   // startup will fail, and the runtime needs descriptors to report the error
             var outcome = Report(file, "read", e);
             if (file.Kind == DiskFileKind.Journal && e is IOException && !lacksDescriptors)
                 HostLog.RemountFirst(log, logFolder);
@@ -227,11 +229,15 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     /// <remarks>Writes to such a file succeed. <see cref="Drop"/> forgets a handle before it deletes, so that is checked last.</remarks>
     public string? FindLost() => FindOpen((file, _) => !File.Exists(PathOf(file)));
 
-    /// <summary>As <see cref="FindLost"/>, for a file that another one has replaced. The copy of a snapshot is as good as it.</summary>
+    /// <summary>
+    /// Like <see cref="FindLost"/>, for a replaced file. Snapshots are exempt, because a copy is as good as the original.
+    /// </summary>
     public string? FindReplaced() =>
         FindOpen((file, handle) => file.Kind != DiskFileKind.Snapshot && FileStatus.IsReplaced(PathOf(file), handle.DangerousGetHandle()));
 
-    /// <summary>As <see cref="FindLost"/>, for a truncated file. A later write restores the length of a segment, not its header.</summary>
+    /// <summary>
+    /// Like <see cref="FindLost"/>, for a truncated file. Also checks the segment header, because a later write restores the length.
+    /// </summary>
     public string? FindTruncated() => FindOpen((file, handle) =>
     {
         try
@@ -301,14 +307,18 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         return handle;
     }
 
-    /// <summary>Returns the deleted files of the device that has a file. The journal must not wait for the disk of the snapshots.</summary>
+    /// <summary>
+    /// Returns the deletion queue for a file's device. It is per device, so that the journal never waits for the snapshot disk.
+    /// </summary>
     private DeletedFiles DeletedBeside(DiskFile file)
     {
         var device = FileStatus.Of(FolderOf(file.ToOriginal()))?.Identity.Device ?? 0;
         return _deletedByDevice.GetOrAdd(device, static _ => new());
     }
 
-    /// <summary>Frees the blocks behind the end of each segment, which stay unused. Recovery has opened those of earlier runs.</summary>
+    /// <summary>
+    /// Frees the unused preallocated blocks past the end of each segment. This covers earlier runs, whose segments recovery has opened.
+    /// </summary>
     private void ReleaseReserved()
     {
         foreach (var (file, handle) in _open)
@@ -370,7 +380,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         return found;
     }
 
-    /// <summary>Returns the subfolders for files that are set aside, as far as they exist.</summary>
+    /// <summary>Returns the set-aside subdirectories that exist in either directory.</summary>
     public static List<string> SetAsideFolders(string dataFolder, string logFolder) =>
         [.. new[] { dataFolder, logFolder }.Distinct().Select(static it => Path.Combine(it, SetAsideName)).Where(Directory.Exists)];
 
@@ -390,7 +400,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private static long LengthOf(string path) =>
         new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path).Length;
 
-    /// <summary>Deletes a file that was set aside, and its folder with the last one. The operator may have been faster.</summary>
+    /// <summary>Deletes a set-aside file, and its directory once that is empty. The operator may already have deleted them.</summary>
     private static void DeleteSetAside(string path)
     {
         var folder = Path.GetDirectoryName(path)!;
@@ -412,12 +422,14 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private string FolderOf(DiskFile file) => FolderOf(file, dataFolder, logFolder);
 
-    /// <summary>Returns the path of a file, or the data folder for the default, which stands for no file.</summary>
+    /// <summary>Returns a file's path, or the data directory if <paramref name="file"/> is the default value.</summary>
     public string PathOrFolder(DiskFile file) => file.Kind == 0 ? dataFolder : PathOf(file);
 
     private string PathOf(DiskFile file) => PathOf(file, dataFolder, logFolder);
 
-    /// <summary>Why each further change is refused; null if changes are made. A failed snapshot alone does not stop the server.</summary>
+    /// <summary>
+    /// Why all further disk changes are rejected; null if they are allowed. A failed snapshot alone does not stop the server.
+    /// </summary>
     public string? Failure => _failedFlush?.Message;
 
     private void RefuseAfterFailure()

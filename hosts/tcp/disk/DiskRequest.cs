@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A request to the disk thread, with a rented buffer: a copy of the data to write, or room for a read.</summary>
+/// <summary>A request to the disk thread, with a rented buffer: a copy of the data to write, or space for a read.</summary>
 internal readonly record struct DiskRequest(EffectKind Kind, DiskTicket Ticket, DiskPlace Place, byte[]? Buffer) : IQueueItem
 {
     public int MemorySize => Buffer is null ? 0 : Buffer.Length;

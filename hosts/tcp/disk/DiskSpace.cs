@@ -5,10 +5,10 @@ internal static class DiskSpace
 {
     private const int BlockBytes = 512;
 
-    /// <summary>Returns the bytes of the blocks of a file; null if the system does not tell them.</summary>
+    /// <summary>Returns the disk space allocated to a file; null if the OS does not report it.</summary>
     public static long? OfFile(string path) => FileStatus.Of(path)?.Blocks * BlockBytes;
 
-    /// <summary>Returns the bytes of all files in and below some folders, of which one may contain another.</summary>
+    /// <summary>Returns the disk space used by all files under the given directories, which may be nested.</summary>
     public static long OfFolders(params string[] folders)
     {
         var below = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };

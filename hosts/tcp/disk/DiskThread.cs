@@ -24,7 +24,7 @@ internal sealed class DiskThread
     private readonly Thread _thread;
     private int _answered;
 
-    /// <summary>Creates the thread. It waits for requests in <paramref name="poller"/>, or without one on an event of .NET.</summary>
+    /// <summary>Creates the thread. It waits for requests in <paramref name="poller"/>, or on a .NET event if that is null.</summary>
     public DiskThread(IDisk disk, Mailbox<QueuedInput> mailbox, SocketPoller? poller = null)
     {
         _requests = new(int.MaxValue, long.MaxValue, poller);

@@ -4,10 +4,12 @@ namespace Quorate.Hosts.Tcp;
 /// The threads that wait for the disks: one for the journal, one for snapshots, and one for the other files. So neither a commit nor a vote
 /// waits behind the flush of a snapshot. The kernel needs an order only among the requests for one file.
 /// </summary>
-/// <remarks>The superblock cannot share the journal's thread, because it lies on the disk of the snapshots.</remarks>
+/// <remarks>The superblock cannot share the journal's thread, because it is on the snapshot disk.</remarks>
 internal sealed class DiskThreads(IDisk disk, Mailbox<QueuedInput> mailbox)
 {
-    /// <summary>Each write wakes it. An event of .NET would often wake it while the signalling thread still holds a lock.</summary>
+    /// <summary>
+    /// Uses a poller, because every write wakes this thread, and a .NET event would often wake it while the signaller still holds a lock.
+    /// </summary>
     private readonly DiskThread _journal = new(disk, mailbox, OperatingSystem.IsLinux() ? new SocketPoller() : null);
 
     private readonly DiskThread _snapshots = new(disk, mailbox), _others = new(disk, mailbox);

@@ -1,10 +1,10 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The fields of Linux's struct statx that .NET does not tell. Its layout is the same on all processors.</summary>
+/// <summary>The fields of Linux's struct statx that .NET does not expose. Its layout is the same on all processors.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 256)]
 internal readonly partial struct FileStatus
 {
-    /// <summary>The folder that stands for the working directory, and the flag that selects a link and not its target.</summary>
+    /// <summary>AT_FDCWD (the working directory) and AT_SYMLINK_NOFOLLOW (the link rather than its target).</summary>
     public const int CurrentFolder = -100, OfLink = 0x100;
 
     private const int BasicFields = 0x7ff, TypeShift = 12, Pipe = 1, CharacterDevice = 2, Folder = 4, Regular = 8, Link = 10, Socket = 12;
@@ -33,14 +33,14 @@ internal readonly partial struct FileStatus
 
     public bool IsStream => _mode >> TypeShift is Pipe or CharacterDevice or Socket;
 
-    /// <summary>Whether the file belongs neither to this user, nor to root, nor to the owner of what it stands for.</summary>
+    /// <summary>Whether the file's owner is neither this user, nor root, nor the owner of <paramref name="subject"/>.</summary>
     public bool IsForeign(string? subject = null) => Owner > 0 && Owner != User() && (subject is null || Owner != Of(subject)?.Owner);
 
     /// <summary>The user of this process. Not supported on Windows.</summary>
     [LibraryImport("libc", EntryPoint = "geteuid")]
     public static partial uint User();
 
-    /// <summary>Sets the permissions that new files do not get, and returns the former ones. Not supported on Windows.</summary>
+    /// <summary>Sets the process's umask, and returns the previous one. Not supported on Windows.</summary>
     [LibraryImport("libc", EntryPoint = "umask")]
     public static partial uint SetMask(uint mask);
 
@@ -55,13 +55,13 @@ internal readonly partial struct FileStatus
         return Groups(groups.Length, groups) > 0 && groups.Contains(group);
     }
 
-    /// <summary>Returns the status of a path; null if it does not exist, or the system does not tell it.</summary>
+    /// <summary>Returns the status of a path; null if it does not exist, or statx is unavailable.</summary>
     public static FileStatus? Of(string path, bool followsLink = true) => At(CurrentFolder, path, followsLink ? 0 : OfLink);
 
-    /// <summary>Returns the status of an open file; null if the system does not tell it.</summary>
+    /// <summary>Returns the status of an open file; null if statx is unavailable.</summary>
     public static FileStatus? Of(SafeFileHandle file) => At((int)file.DangerousGetHandle(), "", OfDescriptor);
 
-    /// <summary>Whether a path leads to another file than a descriptor; false if the system does not tell it.</summary>
+    /// <summary>Whether a path and a descriptor refer to different files; false if the OS does not report it.</summary>
     public static bool IsReplaced(string path, nint descriptor) =>
         At((int)descriptor, "", OfDescriptor) is { } open && Of(path) is { } named && open.Identity != named.Identity;
 

@@ -57,7 +57,7 @@ internal static partial class FileSync
 
     /// <summary>
     /// Drops the cached data of a file, so that the next reads come from the device. After a failed flush, Linux keeps the data that it
-    /// could not write in memory, and returns them to every process, as if they had been written, until the computer restarts.
+    /// could not write in memory, and returns it to every process, as if it had been written, until the machine restarts.
     /// </summary>
     /// <remarks>
     /// Pages that are not written yet stay in the cache: flush the file before you rely on the data. On systems other than Linux this does
@@ -74,7 +74,7 @@ internal static partial class FileSync
             + "Allow the fadvise64 system call in your sandbox or seccomp profile, or use a kernel that supports it.", error);
     }
 
-    /// <summary>Drops the cached data of a file where that is only a hint. Returns false, with the system's error, if it stays.</summary>
+    /// <summary>Drops a file's cached pages on a best-effort basis. Returns false, with the errno, on failure.</summary>
     public static bool TryForgetCached(SafeFileHandle file, out int error)
     {
         error = OperatingSystem.IsLinux() ? Advise(file, 0, 0, DropPagesOnLinux) : 0;
@@ -180,7 +180,7 @@ internal static partial class FileSync
     {
         if (OperatingSystem.IsWindows())
             return FlushFileBuffers(file) != 0;
-        // fdatasync stores the data and the length, and saves the write for the time of the last change.
+        // fdatasync stores the data and the length, and saves the extra write of the mtime.
         if (OperatingSystem.IsLinux() && !isFolder)
             return SynchronizeData(file) == 0;
         if (!OperatingSystem.IsMacOS())

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Keeps the files of a server usable for those whose folder it is: its owner, and the group of a volume.</summary>
+/// <summary>Keeps a server's files accessible to the directory's owner and, on a volume, to its group.</summary>
 internal static partial class FolderAccess
 {
     private const UnixFileMode GroupsFile = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
@@ -11,7 +11,7 @@ internal static partial class FolderAccess
 
     public static string UserName => Environment.UserName is { Length: > 0 } name ? name : $"{FileStatus.User()}";
 
-    /// <summary>Returns the free space for a folder; null if its file system tells no size, as ramfs and some of FUSE do.</summary>
+    /// <summary>Returns a directory's free space; null if its file system reports no size, like ramfs and some FUSE file systems.</summary>
     public static long? FreeBytes(string folder) =>
         new DriveInfo(Path.GetFullPath(folder)) is { TotalSize: > 0 } drive ? drive.AvailableFreeSpace : null;
 
@@ -49,7 +49,7 @@ internal static partial class FolderAccess
         }
         else if (status.Mode.HasFlag(UnixFileMode.OtherWrite))
         {
-            // In a folder of root that is open to all, new files of root would have no other owner or group to go to.
+            // In a world-writable directory owned by root, there is no other owner or group to hand new files to.
             var user = FilesOfServer(folder).Max(static path => FileStatus.Of(path, followsLink: false)?.Owner);
             if (user > Root)
                 throw new StartRefusedException($"{key}={folder} contains files owned by user {user}, who could not use files owned by "
@@ -90,8 +90,10 @@ internal static partial class FolderAccess
         throw new StartRefusedException($"{message}, run as root: {CommandToOwn(folder)}");
     }
 
-    /// <summary>Refuses a new folder that would be root's, although the data folder is that of the server's user.</summary>
-    /// <remarks>Root must not give it to that user. A user who writes the configuration could then own a new folder below /etc.</remarks>
+    /// <summary>Rejects creating a directory that would belong to root when the data directory belongs to the server's user.</summary>
+    /// <remarks>
+    /// Root must not chown it to that user: whoever can edit the configuration could then obtain a new directory under /etc.
+    /// </remarks>
     public static void RefuseNewOfRoot(string? folder, string dataDir)
     {
         if (folder is null)
@@ -111,7 +113,9 @@ internal static partial class FolderAccess
                 + $"install -d -m 700 -o {user} {DataFolder.Quoted(folder)}");
     }
 
-    /// <summary>Describes a folder below one that this user may not enter, or returns null. No chown of the folder would help.</summary>
+    /// <summary>
+    /// Returns an error if this user cannot enter a parent directory, so that chown on the directory would not help; otherwise null.
+    /// </summary>
     public static string? FindUnreachable(string folder)
     {
         if (OperatingSystem.IsWindows() || !IsDenied(folder, Exists))
@@ -122,7 +126,7 @@ internal static partial class FolderAccess
             + $"that directory. To find it, run as root: namei -l {DataFolder.Quoted(Path.GetFullPath(folder))}";
     }
 
-    /// <summary>Returns the command of root that makes a folder usable for this user, and creates it if necessary.</summary>
+    /// <summary>Returns the command, to be run as root, that gives this user access to a directory and creates it if necessary.</summary>
     /// <remarks>On a volume, the folder stays open to the group, because the next server may be another user.</remarks>
     public static string CommandToOwn(string folder)
     {
@@ -138,7 +142,7 @@ internal static partial class FolderAccess
     /// <summary>Returns the owner and group that root gives to new files in a folder, as chown takes them; empty for none.</summary>
     public static string OwnersAfterRoot(string folder)
     {
-        // This comes first, because Windows has no status, and cannot tell the user.
+        // Check this first: on Windows the status is null, and FileStatus.User() is not supported.
         if (FileStatus.Of(folder) is not { } status)
             return Path.GetDirectoryName(folder) is { } parent ? OwnersAfterRoot(parent) : "";
         if (FileStatus.User() != Root)
@@ -160,7 +164,9 @@ internal static partial class FolderAccess
         return DataFolder.Quoted(tree);
     }
 
-    /// <summary>Says why a folder that has passed <see cref="Check"/> takes no changes, and what to do; null if it does.</summary>
+    /// <summary>
+    /// Returns why a directory that passed <see cref="Check"/> is still not writable, and what to do; null if it is writable.
+    /// </summary>
     public static string? FindObstacle(string folder)
     {
         if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess)
@@ -190,7 +196,7 @@ internal static partial class FolderAccess
         return !isOpenToAll && (status.Owner == Root || status.Owner != FileStatus.User());
     }
 
-    /// <summary>Gives a new file or folder to the group of its folder if that is a volume, and to its owner if root has made it.</summary>
+    /// <summary>Makes a new file or directory inherit its parent's group on a volume, and its parent's owner if root created it.</summary>
     /// <remarks>It follows no link and skips hard links, which the owner of the folder could have planted for root.</remarks>
     public static void Inherit(string path, bool isShared = true) =>
         SafePaths.InFolder(path, entry => Inherit(entry, namedParent: Path.GetDirectoryName(Path.GetFullPath(path))!, isShared));
@@ -219,7 +225,7 @@ internal static partial class FolderAccess
     }
 
     /// <summary>Whether a user has a folder only because anybody can create one there, as in /tmp.</summary>
-    /// <remarks>Neither that user nor the group of the folder must get the data of others. A volume is no such place.</remarks>
+    /// <remarks>Neither that user nor the directory's group may be given other users' data. Group-owned volumes do not count.</remarks>
     private static bool IsPlanted(string folder, uint user)
     {
         if (Path.GetDirectoryName(folder) is not { } parent || FileStatus.Of(parent) is not { } above)

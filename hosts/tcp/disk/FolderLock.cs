@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A lock of Linux on a folder itself, which stays when somebody deletes the files in it.</summary>
+/// <summary>A Linux flock on the directory itself, which survives the deletion of the files in it.</summary>
 internal sealed partial class FolderLock : IDisposable
 {
-    /// <summary>The HResult for a lock of another process, also that of .NET for a file.</summary>
+    /// <summary>EWOULDBLOCK: another process holds the lock. .NET uses the same HResult for a locked file.</summary>
     public const int Held = 11;
 
     private const int Shared = 1, Exclusive = 2, NoWait = 4, Unlock = 8;
@@ -36,7 +36,7 @@ internal sealed partial class FolderLock : IDisposable
 
     public void Dispose()
     {
-        _ = Lock(_folder, Unlock);   // a child process has the descriptor, too, until its program begins
+        _ = Lock(_folder, Unlock);   // explicitly, because a forked child shares the descriptor until exec
         _folder.Dispose();
     }
 

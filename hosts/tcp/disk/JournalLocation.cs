@@ -45,7 +45,9 @@ internal static class JournalLocation
         }
     }
 
-    /// <summary>Returns a data folder, unless it is a dataLogDir. That would look like a data folder that has lost its votes.</summary>
+    /// <summary>
+    /// Returns the directory, or throws if it is a dataLogDir, which would look like a data directory that has lost its votes.
+    /// </summary>
     /// <exception cref="StartRefusedException">It is a dataLogDir.</exception>
     public static string NoJournalFolder(string folder) =>
         File.Exists(Path.Combine(folder, IdFile)) && !File.Exists(Path.Combine(folder, LocationFile)) && !HasSuperblock(folder)
@@ -53,7 +55,9 @@ internal static class JournalLocation
             ? throw new StartRefusedException($"{folder} contains only a journal, so it is a server's dataLogDir. Specify its dataDir.")
             : folder;
 
-    /// <summary>Says where the journal is, if not in a folder; null if it is there, or nothing is recorded. Changes nothing.</summary>
+    /// <summary>
+    /// Returns an error if the journal is not in the given directory; null if it is, or if nothing is recorded. Changes nothing.
+    /// </summary>
     /// <param name="dataDir">The full path of the data folder.</param>
     /// <param name="dataLogDir">The full path of the folder to check.</param>
     public static string? FindMismatch(string dataDir, string dataLogDir)
@@ -65,7 +69,7 @@ internal static class JournalLocation
             : $"This server's journal is in {folder}, not in {dataLogDir}.";
     }
 
-    /// <summary>Describes a change of the ids while the server runs, and so has its journal; null if they still match.</summary>
+    /// <summary>Returns an error if the journal ids stopped matching while the server was running; otherwise null.</summary>
     public static string? FindChanged(string dataDir, string dataLogDir) => FindMismatch(dataDir, dataLogDir) is null ? null
         : $"{IdFile} in {dataLogDir} no longer matches {LocationFile}, so a restart would fail. Leave the directories as they are, "
             + $"and run: rm {DataFolder.Quoted(Path.Combine(dataDir, LocationFile))}";

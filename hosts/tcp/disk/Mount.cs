@@ -11,18 +11,18 @@ internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyV
 
     public bool IsInMemory => Type is "tmpfs" or "ramfs";
 
-    /// <summary>Returns the mount that has a path, or would have it once it is created; null if the system does not tell it.</summary>
+    /// <summary>Returns the mount that contains a path, which need not exist yet; null if the OS does not report it.</summary>
     public static Mount? Of(string path) =>
         Find(Resolve(path), DiskErrors.ReadOr([], static () => File.ReadAllLines("/proc/self/mountinfo")));
 
-    /// <summary>Returns the mount that has a path without links, among lines in the format of proc_pid_mountinfo(5).</summary>
+    /// <summary>Returns the mount that contains a resolved path, given lines in the format of proc_pid_mountinfo(5).</summary>
     public static Mount? Find(string path, IEnumerable<string> lines) =>
         lines.Select(Parse).Where(mount => IsWithin(path, mount.Point)).OrderBy(static mount => mount.Point.Length).LastOrDefault();
 
     /// <summary>Whether a path is a folder or lies below it. Both must be full paths without links.</summary>
     public static bool IsWithin(string path, string folder) => $"{path}/".StartsWith($"{folder.TrimEnd('/')}/", StringComparison.Ordinal);
 
-    /// <summary>Returns the full path without links. Its end need not exist.</summary>
+    /// <summary>Returns the full path with symlinks resolved. Its last components need not exist.</summary>
     public static string Resolve(string path)
     {
         var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));

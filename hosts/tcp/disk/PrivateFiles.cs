@@ -33,8 +33,8 @@ internal static class PrivateFiles
         return SafePaths.Open(path, options);
     }
 
-    /// <summary>Creates a private file in the place of any other. A planted link or file is removed and not written to.</summary>
-    /// <exception cref="IOException">The file cannot be created, or the name was taken again at once.</exception>
+    /// <summary>Creates a private file that replaces any existing one. A planted link or file is removed and not written to.</summary>
+    /// <exception cref="IOException">The file cannot be created, or another process recreated it first.</exception>
     /// <exception cref="UnauthorizedAccessException">This user may not remove or create the file.</exception>
     public static FileStream Replace(string path, FileShare share)
     {
@@ -53,7 +53,7 @@ internal static class PrivateFiles
     }
 
     /// <summary>Whether the output of a command is a pipe, a device or an open descriptor, which must not be replaced.</summary>
-    /// <exception cref="StartRefusedException">It is one of these, and must not get the output.</exception>
+    /// <exception cref="StartRefusedException">It is a block device, or a stream that belongs to another user.</exception>
     public static bool IsStream(string path)
     {
         var isStream = DescriptorOf(path) is not null || FileStatus.Of(path) is { IsStream: true };
@@ -116,7 +116,7 @@ internal static class PrivateFiles
             var isShared = isOfZooKeeper || File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit)
                 || (isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User());
             var changed = !isShared && Tighten(folder, others) ? 1 : 0;
-            // The server reads a myid or a zoo.cfg of root by the permissions of others.
+            // Skip other users' files: the server may need the world-readable bit to read a root-owned myid or zoo.cfg.
             uint? UsersOf(string path) => isOfGroup ? FileStatus.Of(path)?.Group : FileStatus.Of(path)?.Owner;
             // In a volume such a file has the group too, but only its owner can change it.
             bool IsOurs(string path) => UsersOf(path) == UsersOf(folder) && (!isOfGroup || FileStatus.Of(path)?.Owner == FileStatus.User());
@@ -144,7 +144,7 @@ internal static class PrivateFiles
         fallback: false,   // the code that reads the file reports the error
         () => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(permission) && IsRegular(path));
 
-    /// <summary>Where the system does not tell the type of a file, devices are recognized by their directory.</summary>
+    /// <summary>Whether a path is a regular file. Without statx, devices are recognized by being under /dev.</summary>
     private static bool IsRegular(string path)
     {
         if (FileStatus.Of(path) is { } status)

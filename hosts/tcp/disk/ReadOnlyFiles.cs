@@ -64,7 +64,7 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         }
     }
 
-    /// <summary>Whether a folder exists. <see cref="Directory.Exists"/> also denies one below a private folder of another user.</summary>
+    /// <summary>Whether a directory exists. <see cref="Directory.Exists"/> also returns false if a parent is inaccessible.</summary>
     /// <exception cref="StartRefusedException">This user may not read the folder, or one above it.</exception>
     public static bool FolderExists(string folder)
     {

@@ -36,8 +36,10 @@ internal static class RunningZooKeeper
     private static IEnumerable<string> OptionsInFile(string file) =>
         (Try(() => File.ReadAllLines(Plain(file))) ?? []).SelectMany(static line => Options(line.Split('#')[0]));
 
-    /// <summary>Returns a path from a command line. Any user can name a file there that blocks its reader, or never ends.</summary>
-    /// <exception cref="IOException">It is no plain file. Those of the system, such as /proc/kmsg, have the length 0.</exception>
+    /// <summary>
+    /// Validates a path from another process's command line. Any user can name a file there that blocks its reader or never ends.
+    /// </summary>
+    /// <exception cref="IOException">It is not a small regular file. System files such as /proc/kmsg have length 0.</exception>
     private static string Plain(string file) => FileStatus.Of(file) is null or { IsRegular: true, Length: > 0 and < (1 << 20) }
         ? file
         : throw new IOException($"{file} is not a configuration file.");

@@ -1,9 +1,11 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Uses paths without following a link that another user has made to what is not theirs. It needs Linux to see that.</summary>
+/// <summary>
+/// Guards against symlink attacks: never follows another user's link to a file that they do not own. The check works only on Linux.
+/// </summary>
 /// <remarks>
-/// The owner of a folder can put a link there after any check. So a path is resolved and opened, and then the system says where the open
-/// file lies. A planted link, or a file in another place, causes an <see cref="IOException"/>.
+/// A directory's owner can swap in a link after any check (TOCTOU). So the path is resolved and opened, and the open file's real path is
+/// then verified. A planted link or an unexpected path causes an <see cref="IOException"/>.
 /// </remarks>
 internal static class SafePaths
 {
@@ -21,7 +23,7 @@ internal static class SafePaths
     public static FileStream Open(string path, FileStreamOptions options)
     {
         var expected = Resolve(path);
-        // Linux does not let a user open a pipe again that it has inherited from another, as from the shell of root.
+        // Linux does not let a user reopen a pipe inherited from another user, such as from a root shell.
         var isForeignStream = FileStatus.Of(path) is { IsStream: true } pipe && pipe.Owner != FileStatus.User();
         if (isForeignStream && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor))
             return new(new SafeFileHandle(descriptor, ownsHandle: false), options.Access, bufferSize: 0);
@@ -41,11 +43,13 @@ internal static class SafePaths
 
     public static void Delete(string path) => InFolder(path, File.Delete);
 
-    /// <summary>Calls an action that follows no link at the end of a path, such as a deletion, with the folder held open.</summary>
+    /// <summary>
+    /// Runs an action with the parent directory held open. The action must not follow a final symlink; deletion is an example.
+    /// </summary>
     public static void InFolder(string path, Action<string> act) =>
         At(Path.GetDirectoryName(Path.GetFullPath(path)) ?? path, folder => act(Path.Join(folder, Path.GetFileName(path))));
 
-    /// <summary>Calls an action with a name for an existing file or folder that nobody can redirect.</summary>
+    /// <summary>Calls an action with a path to an existing file or directory that a symlink swap cannot redirect.</summary>
     public static void At(string path, Action<string> act)
     {
         var expected = Resolve(path);
@@ -62,10 +66,10 @@ internal static class SafePaths
         }
     }
 
-    /// <summary>Returns the path by which Linux reaches an open file. It is a link to the path of that file without links.</summary>
+    /// <summary>Returns the /proc path of an open file, which is a symlink to the file's real path.</summary>
     public static string NameOf(SafeFileHandle file) => $"/proc/self/fd/{file.DangerousGetHandle()}";
 
-    /// <summary>Closes a file and throws if it is not the expected one. Returns false if the system does not tell that.</summary>
+    /// <summary>Closes a file and throws if it is not the expected one. Returns false if the OS cannot report its path.</summary>
     private static bool Confirm(SafeFileHandle file, string expected)
     {
         if (FileStatus.Of(NameOf(file)) is null || new FileInfo(NameOf(file)).LinkTarget is not { } found)
@@ -78,7 +82,7 @@ internal static class SafePaths
             $"{expected} was replaced by {found} while it was being opened. Check who can write to its parent directories.");
     }
 
-    /// <summary>Returns the path without links. What does not exist, or lies behind a loop of links, stays as it is.</summary>
+    /// <summary>Resolves the symlinks in a path. Components that do not exist or are in a symlink loop are left unchanged.</summary>
     private static string Resolve(string path, Func<string, Exception>? refusal = null)
     {
         if (!OperatingSystem.IsLinux())

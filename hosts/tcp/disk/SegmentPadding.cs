@@ -22,7 +22,7 @@ internal sealed class SegmentPadding(DiskFile file, long segmentBytes)
 
     public DiskFile File => file;
 
-    /// <summary>Records a write. Returns the zeros to write directly behind it; mostly none.</summary>
+    /// <summary>Records a write. Returns the zeros to write directly after it; usually none.</summary>
     public ReadOnlySpan<byte> After(long offset, long bytes)
     {
         _smallWrites = bytes <= SmallWriteBytes ? Math.Min(_smallWrites + 1, SmallWritesMin) : 0;

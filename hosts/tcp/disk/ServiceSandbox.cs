@@ -1,6 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The sandbox of a systemd unit. The system's errors for a folder that it forbids blame the device or the permissions.</summary>
+/// <summary>
+/// Detects a directory that a systemd sandbox forbids, because the OS error would wrongly blame the device or the permissions.
+/// </summary>
 internal static class ServiceSandbox
 {
     private static readonly string[] HomeFolders = ["/home", "/root", "/run/user"];

@@ -11,13 +11,13 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     /// <summary>The file with the last transaction that the member took from ZooKeeper.</summary>
     private readonly string _taken = Path.Combine(dataDir, "quorate.taken-over");
 
-    /// <summary>The path of the file that is the operator's command.</summary>
+    /// <summary>The path of the file whose creation tells the follower to take over.</summary>
     public string Command { get; } = Path.Combine(dataDir, "quorate.take-over");
 
     /// <summary>Whether the folder is only a copy of ZooKeeper's.</summary>
     public bool IsFollowing => File.Exists(_following);
 
-    /// <summary>Whether the member has taken over, so that its folder is its own.</summary>
+    /// <summary>Whether the member has taken over, so that its data is no longer just a copy.</summary>
     public bool IsTakenOver => File.Exists(_taken) && !IsFollowing;
 
     /// <summary>Whether a follower runs, and has reached the end of ZooKeeper's logs since its last import.</summary>
@@ -44,7 +44,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     /// <summary>Records that the follower has reached the end of ZooKeeper's logs.</summary>
     public void RecordCaughtUp() => RecordProgress(CaughtUp);
 
-    /// <summary>Makes the folder the member's own. It must be durable, and the member must not have voted or served yet.</summary>
+    /// <summary>Commits the takeover. The data must be durable, and the member must not have voted or served yet.</summary>
     public void Commit(Zxid last)
     {
         FileSync.WriteText(_taken, last.Value.ToString(CultureInfo.InvariantCulture));
@@ -52,7 +52,9 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
         SafePaths.Delete(Command);
     }
 
-    /// <summary>Checks that ZooKeeper has nothing that the folder lacks. The server must hold its ports, so that this stays true.</summary>
+    /// <summary>
+    /// Checks that ZooKeeper has no writes that Quorate is missing. The server must hold its ports, so that this stays true.
+    /// </summary>
     /// <exception cref="StartRefusedException">The takeover is not complete, or ZooKeeper has taken writes since.</exception>
     public void RefuseOutdated()
     {

@@ -68,7 +68,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     public static bool HoldData(string folder)
     {
         var inside = Path.Combine(folder, Version2);
-        // In a shared folder such as /tmp, a stranger could otherwise prevent a start.
+        // In a shared directory such as /tmp, another user could otherwise block startup.
         var isShared = FileStatus.Of(folder)?.Mode.HasFlag(UnixFileMode.StickyBit) == true;
         if (!AreIn(folder) || (isShared && FileStatus.Of(inside, followsLink: false)?.IsForeign() == true))
             return false;

@@ -61,7 +61,7 @@ internal sealed class BatchRunner : IBatchRunner
     /// <summary>Collects garbage between batches; null if the heap belongs to an application that embeds the server.</summary>
     public HeapSweeper? Sweeper { get; init; }
 
-    /// <summary>Whether the data are those of an ensemble with other voters, although the configuration names no other member.</summary>
+    /// <summary>Whether the data belongs to a cluster with other voters, although the configuration names no other member.</summary>
     public bool LacksLinks => _links is null && _server.MemberList?.Members.Any(it => !it.IsObserver && it.Id != _id) == true;
 
     public bool HasStarted =>
@@ -114,7 +114,7 @@ internal sealed class BatchRunner : IBatchRunner
             else
                 client.Close(stops: true);
         }
-        // The end of the links tells the other members that this one no longer leads.
+        // Closing the links tells the other members that this one no longer leads.
         _peers.CloseAll(atOnce: afterException);
     }
 
@@ -194,7 +194,7 @@ internal sealed class BatchRunner : IBatchRunner
             ReceiveBuffers.Return(input.Buffer);
     }
 
-    /// <summary>Delivers all frames from another member at once. They fill one buffer at most, and must not wait for clients.</summary>
+    /// <summary>Delivers all frames from another member immediately. They fill one buffer at most, and must not wait for clients.</summary>
     private void DeliverFrames(in QueuedInput input, ClockReading now)
     {
         foreach (var frame in new PeerFrames(input.Bytes))

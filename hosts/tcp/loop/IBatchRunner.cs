@@ -12,7 +12,7 @@ internal interface IBatchRunner
     /// <summary>Why the server has failed; null if it has not.</summary>
     string? Failure { get; }
 
-    /// <summary>Whether the thread that brings an input should run its batch.</summary>
+    /// <summary>Whether the thread that produces an input should run the batch itself.</summary>
     bool AllowsInline { get; }
 
     /// <summary>The time at which the next batch is due without an input.</summary>
@@ -20,7 +20,7 @@ internal interface IBatchRunner
 
     /// <summary>Runs a batch. Without inputs, the server gets a tick.</summary>
     /// <param name="inputs">The inputs of the batch.</param>
-    /// <param name="inOrder">How many of them have not passed an older input.</param>
+    /// <param name="inOrder">How many of them have not overtaken an older input.</param>
     /// <param name="queued">The number of inputs that wait behind them.</param>
     void Run(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued);
 

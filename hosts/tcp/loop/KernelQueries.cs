@@ -19,7 +19,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
     {
         var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         _waiting.Enqueue(Query);
-        // If the queue is still open, the kernel thread sees the query: it ends the remaining ones after it has closed the queue.
+        // If the mailbox is still open, the query cannot be lost: the kernel thread fails pending queries only after closing the mailbox.
         if (!mailbox.PutUrgent(QueuedInput.WakeUp))
             Query(null);
         return answer.Task;
@@ -45,7 +45,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
     /// <exception cref="ServerEndedException">The server has ended.</exception>
     public async Task<bool> TryScan(IScan scan, Action? afterPortion, CancellationToken cancel)
     {
-        WeakReference<Tree>? scanned = null;   // weak, because there is no room for a state beside the one that replaces it
+        WeakReference<Tree>? scanned = null;   // weak, because the old tree and its replacement may not both fit in memory
         var isComplete = false;
         while (!isComplete)
         {
@@ -67,7 +67,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
         }
     }
 
-    /// <summary>Carries out a query that waits. Between two queries, clients are served. Kernel thread only.</summary>
+    /// <summary>Runs one pending query, so that clients are served between queries. Kernel thread only.</summary>
     public void Answer(Server server)
     {
         if (!_waiting.TryDequeue(out var query))
@@ -77,7 +77,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
             mailbox.PutUrgent(QueuedInput.WakeUp);
     }
 
-    /// <summary>Ends the queries that wait, because the server has ended. Kernel thread only, after the queue was closed.</summary>
+    /// <summary>Fails the pending queries because the server has stopped. Kernel thread only, after the mailbox is closed.</summary>
     public void End()
     {
         while (_waiting.TryDequeue(out var query))

@@ -13,7 +13,7 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
     private readonly QueuedInput[] _batch = new QueuedInput[BatchInputs];
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Instant _waitsUntil = Instant.Origin;   // the first tick is due at once
+    private Instant _waitsUntil = Instant.Origin;   // the first tick is due immediately
     private Exception? _exception;
 
     /// <summary>Completes when the server has recovered and, in an ensemble of one, serves clients; or when it ends before that.</summary>
@@ -46,7 +46,7 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
         }
         mailbox.Close();
         runner.Close(afterException: _exception is not null);
-        // First, so that a start that failed is not taken for one that succeeded.
+        // Complete Ended before Started, so that a failed startup is not mistaken for a successful one.
         _ended.SetResult(_exception is null ? runner.Failure
             : LacksMemoryToStart ? $"The server ran out of memory while reading {lastRead?.Invoke()}. "
                 + "Give it at least as much memory as it had before, then start it again."

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A time from which on a member led, as this member saw it.</summary>
+/// <summary>A leader change, as observed by this member.</summary>
 /// <param name="Since">When this member learned of it.</param>
 /// <param name="Term">The term.</param>
 /// <param name="Leader">The leader; 0 while there was none.</param>
@@ -15,7 +15,7 @@ internal sealed class LeaderHistory
 
     public IReadOnlyList<LeaderRecord> Records => [.. _records];
 
-    /// <summary>Adds a leader if it is another one than before.</summary>
+    /// <summary>Records the leader if it or its term has changed.</summary>
     public void Add(Term term, ServerId leader)
     {
         if (_records.Count == 0 && leader == default)

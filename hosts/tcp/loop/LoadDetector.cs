@@ -1,13 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A measure of whether so many requests arrive together that batches of them are faster than one batch for each.</summary>
+/// <summary>Detects when requests arrive so fast that batching them is faster than running one batch per request.</summary>
 /// <remarks>
 /// A client that waits for each reply gains nothing from batches, however fast it is. So a request does not count if it is the first of its
 /// batch, and the previous one came from the same connection.
 /// </remarks>
 internal sealed class LoadDetector
 {
-    /// <summary>The number of requests in a <see cref="Window"/> from which the load is high. They use about a fifth of a core.</summary>
+    /// <summary>The number of requests per <see cref="Window"/> that counts as high load. They use about a fifth of a core.</summary>
     public const int HighRequests = 200;
 
     /// <summary>The time in which requests are counted.</summary>

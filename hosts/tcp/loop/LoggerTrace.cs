@@ -9,10 +9,11 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
 {
     private const int SessionLines = 600;
 
-    // A limit of their own, so that ordinary sessions push no warning out of the log. The long interval lets a fleet connect at once.
+    // A separate rate limit, so that routine session messages cannot suppress warnings. The long interval allows for a whole fleet
+    // connecting simultaneously.
     private readonly RateLimitedLogger _sessionLog = new(log, SessionLines, TimeSpan.FromMinutes(1));
 
-    // The history of a znode names the sessions that have written. No number of readers may hide their addresses.
+    // A znode's history names the sessions that wrote it. A separate rate limit keeps readers from suppressing those sessions' addresses.
     private readonly RateLimitedLogger _writerLog = new(log, SessionLines, TimeSpan.FromMinutes(1));
 
     public bool SeesRequests => audit is not null;
@@ -23,7 +24,7 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
         HostLog.Message(subject == 0 ? log : clientLog, logLevel, text);
     }
 
-    // The kernel also writes a text for everything that an operator should know.
+    // Nothing to log here: the kernel logs its own message for anything that an operator should know.
     public void RoleChanged(Role role, Term term, ServerId leader) => leaders.Add(term, leader);
 
     public void SessionConnected(SessionId session, ReadOnlySpan<byte> endpoint, int timeoutMilliseconds)

@@ -14,7 +14,7 @@ internal sealed class RequestCounts
     private readonly Dictionary<IPEndPoint, long> _clients = [];
     private readonly Dictionary<string, long> _paths = new(StringComparer.Ordinal);
 
-    /// <summary>Counts a request. A long path counts with all others that begin in the same way.</summary>
+    /// <summary>Counts a request. Long paths are grouped by their prefix.</summary>
     public void Add(IPEndPoint client, ReadOnlySpan<byte> frame)
     {
         CollectionsMarshal.GetValueRefOrAddDefault(_clients, client, out _)++;
@@ -29,7 +29,7 @@ internal sealed class RequestCounts
         CollectionsMarshal.GetValueRefOrAddDefault(_paths.GetAlternateLookup<ReadOnlySpan<char>>(), path[..characters], out _)++;
     }
 
-    /// <summary>Returns the clients and the paths with the most requests, and begins again.</summary>
+    /// <summary>Returns the clients and the paths with the most requests, and resets the counts.</summary>
     public (IReadOnlyList<RequestCount> Clients, IReadOnlyList<RequestCount> Paths) Take()
     {
         var most = (Most(_clients), Most(_paths));

@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="peers">The links with other members.</param>
 /// <param name="disk">The disk thread.</param>
 /// <param name="budget">The limit for unsent replies.</param>
-/// <param name="sockets">The count of what the system holds for the connections.</param>
+/// <param name="sockets">Tracks the memory in the connections' OS socket buffers.</param>
 internal readonly struct TcpPorts(
     ClientTable clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThreads disk,
     OutputBudget budget, SocketMemory sockets) : IPorts

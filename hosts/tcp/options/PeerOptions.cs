@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Provides options for peer connections. Peer addresses are part of the kernel settings.</summary>
 public sealed record PeerOptions
 {
-    /// <summary>The beginning of the keys for TLS between members, for messages.</summary>
+    /// <summary>The prefix of the peer TLS configuration keys, for messages.</summary>
     internal const string TlsPrefix = "ssl.quorum.";
 
     internal const string TrustStoreKey = TlsPrefix + "trustStore.location";
@@ -35,7 +35,7 @@ public sealed record PeerOptions
     /// </summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>Whether this member uses <see cref="Tls"/> only for members that connect with it, and never to connect.</summary>
+    /// <summary>Whether <see cref="Tls"/> is used only for inbound connections, never for outbound ones.</summary>
     internal bool DialsPlain { get; init; }
 
     /// <summary>Reads myid again, and returns whether a restart would find the same id; null if the application sets the id.</summary>

@@ -67,7 +67,9 @@ internal sealed partial class PrincipalRules
         };
     }
 
-    /// <summary>As in Java, \w and \d match only ASCII. The inner pattern refuses unknown escapes, which that mode ignores.</summary>
+    /// <summary>
+    /// As in Java, \w and \d match only ASCII. The inner Regex rejects unknown escapes, which ECMAScript mode would ignore.
+    /// </summary>
     private static Regex PatternOf(string text) => new(new Regex(text).ToString(), RegexOptions.ECMAScript, MatchTimeout);
 
     /// <summary>Replaces Java's \Q…\E, which .NET lacks. Rules that tools have generated quote each realm in this way.</summary>
@@ -75,8 +77,8 @@ internal sealed partial class PrincipalRules
         Escape().Replace(pattern.Value, static it => it.Groups["text"] is { Success: true } text ? Regex.Escape(text.Value) : it.Value);
 
     /// <summary>
-    /// A pattern without unions and intersections of classes, which .NET would take for plain characters. Nor has it named groups, which
-    /// .NET numbers last, or flags: with (?i), .NET takes the Kelvin sign for a k.
+    /// Matches a pattern that means the same in Java and .NET. It excludes character class unions and intersections, which .NET reads as
+    /// literals; named groups, which .NET numbers last; and flags, because with (?i) .NET matches the Kelvin sign as k.
     /// </summary>
     [GeneratedRegex(@"\A(\\\D|[^\\\[(]|\((?!\?(?![:=!>]|<[=!]))|\[(?>\^?]?)(\\\D|[^\]\\\[&]|&(?!&))*])*\z")]
     private static partial Regex SameInJava();

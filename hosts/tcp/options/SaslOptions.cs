@@ -13,8 +13,8 @@ internal sealed record SaslOptions
     public bool RemovesHost { get; init; }
 
     /// <summary>
-    /// Whether the identity of a Kerberos client lacks the realm of its principal (kerberos.removeRealmFromPrincipal). The realms of others
-    /// stay unless a rule maps them: their users must not be taken for users of the default realm.
+    /// Whether the identity of a Kerberos client lacks the realm of its principal (kerberos.removeRealmFromPrincipal). Other realms are
+    /// kept unless a rule maps them, so that their users are not mistaken for users of the default realm.
     /// </summary>
     public bool RemovesRealm { get; init; }
 

@@ -9,13 +9,17 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10), RetryInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan LinkPollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The member may be about to stop, or apply the same reconfig later than this one.</summary>
+    /// <summary>
+    /// The grace period before a warning: the member may be about to stop, or may not have applied the same reconfig yet.
+    /// </summary>
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(5);
 
     private ulong _foundProcess;
     private volatile TaskCompletionSource? _lost;   // completes when a reached address has failed
 
-    /// <summary>The process of the member that has answered there lately; 0 if none has. After a restart, it must answer again.</summary>
+    /// <summary>
+    /// The id of the member process that recently answered at the address; 0 if none did. After a restart, it must answer again.
+    /// </summary>
     public ulong Reached { get; private set; }
 
     /// <summary>Why the last attempt failed while the member was linked; null if it succeeded, or there was none.</summary>
@@ -33,14 +37,14 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         return false;
     }
 
-    /// <summary>Tries regularly while the member has the address. Reports the address if the member does not answer for a while.</summary>
+    /// <summary>Probes periodically while the member has this address. Logs a warning if the member stays unreachable there.</summary>
     public async Task Run(Action onReached)
     {
         var begun = SystemClock.Instant();
         var isReported = false;
         while (slot.Checks.GetValueOrDefault(address) == this)
         {
-            // A member without a link may be down. It can come back by a connection of its own, which proves nothing about its address.
+            // A member without a link may be down. It may reconnect by dialing us, which proves nothing about its address.
             if (slot.LinkedAddress is null)
                 (begun, Failure) = (SystemClock.Instant(), null);
             else if ((Failure = await FindProblemOrDuplicate()) is not { } problem)
@@ -50,7 +54,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
                 isReported = false;
                 onReached();
                 begun = SystemClock.Instant() + Interval;
-                var linkEnded = slot.LinkEnded;   // first, so that it cannot be the end of a later link
+                var linkEnded = slot.LinkEnded;   // read first, so that it cannot belong to a later link
                 if (Reached == slot.LinkedProcess)
                     await Task.WhenAny(linkEnded, lost.Task, Task.Delay(Interval));
             }
@@ -64,7 +68,9 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         }
     }
 
-    /// <summary>Tries a reached address at once. If that fails, <see cref="Run"/> tries until the member answers again.</summary>
+    /// <summary>
+    /// Probes a previously reached address immediately. On failure, <see cref="Run"/> retries until the member answers again.
+    /// </summary>
     public async Task Confirm()
     {
         if (Reached == 0)

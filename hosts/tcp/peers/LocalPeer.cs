@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The identity of this server towards other members.</summary>
 /// <param name="id">The id of the server.</param>
 /// <param name="secret">The secrets of the configuration; null for none.</param>
-/// <param name="secretFile">The secrets that count instead, and that can change; null if they come from no file.</param>
+/// <param name="secretFile">Reloadable secrets that override the configured ones; null if there is no secret file.</param>
 internal sealed class LocalPeer(ServerId id, string? secret, Reloadable<PeerSecrets>? secretFile = null)
 {
     private readonly PeerSecrets _configured = new(secret);

@@ -81,7 +81,9 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         return null;
     }
 
-    /// <summary>Tries the former addresses of a name that no longer exists. The handshake shows whether the member is there.</summary>
+    /// <summary>
+    /// Connects, falling back to a host name's previous addresses if it no longer resolves. The handshake verifies the member.
+    /// </summary>
     private async Task<Socket> Open(PeerAddress address, CancellationToken stop)
     {
         try
@@ -110,7 +112,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         var (transport, tls) = await services.Dial(socket, plain, address.Host);
         if (tls is null && !services.AcceptsRemote && !PeerServices.IsLocal(socket))
             return Fail(new(address, PeerFaults.Describe(PeerFault.NotAuthenticated), "Then restart them."), isRefusal: true);
-        // The name or TLS may have taken so long that the member has connected to this one.
+        // The member may have connected to us during a slow DNS lookup or TLS handshake.
         if (!slot.LinkEnded.IsCompleted)
             return null;
         var pending = services.PendingOf(socket);
@@ -118,7 +120,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         PeerSocket? link = null;
         try
         {
-            pending.TryEnter(room: null);   // strangers cannot take its room
+            pending.TryEnter(room: null);   // no limit, so that unauthenticated callers cannot crowd out our own dials
             var fault = await greeting.Initiate(slot.Id);
             if (fault != PeerFault.None)
                 return Fail(greeting.FailureOf(fault, address), fault != PeerFault.Incomplete);

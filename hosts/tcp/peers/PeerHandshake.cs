@@ -14,7 +14,7 @@ namespace Quorate.Hosts.Tcp;
 /// <para>
 /// A proof is the HMAC-SHA256, under the secret, of the sender's role, both hellos with their fresh nonces, and the hashes of both TLS
 /// certificates. So it is valid only for this connection, this pair and this direction. A relay that terminates TLS must present a
-/// certificate of its own, and then the proofs do not match. No proof from outside TLS links members with a secret.
+/// certificate of its own, and then the proofs do not match. Members with a secret never establish a link on a proof sent outside TLS.
 /// </para>
 /// <para>
 /// While the secret is being changed, the responder uses the one with which the initiator has proved itself. The initiator sends its proof

@@ -80,7 +80,7 @@ internal sealed class PeerLinks : IDisposable
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf, AddressesForUnlisted);
 
-    /// <summary>Takes the members of the configuration, whose certificates must name their hosts.</summary>
+    /// <summary>Records the configured members' addresses, which their certificates must match.</summary>
     public void Configure(IReadOnlyList<EnsembleMember> members)
     {
         foreach (var member in members)
@@ -105,7 +105,7 @@ internal sealed class PeerLinks : IDisposable
         lock (_gate)
         {
             _members = members;
-            // The own server line may have no address, as with 0.0.0.0. The member list follows it.
+            // This server's own line may have no address, as with 0.0.0.0. Its entry from the member list then comes later in the sequence.
             var self = members.FirstOrDefault(member => member.Id == _services.Self.Id && member.PeerAddress is not "");
             OwnHost = PeerAddress.TryParse(self?.PeerAddress ?? "", out var own) ? own.Host : OwnHost;
             _services.Tls?.OwnHost = OwnHost;
@@ -130,7 +130,7 @@ internal sealed class PeerLinks : IDisposable
         }
     }
 
-    /// <summary>Returns a text for each process of a member that has answered lately, with the address at which it has.</summary>
+    /// <summary>Returns a process@address string for each member address, naming the process that recently answered there.</summary>
     public string[] Contacts() =>
         [.. _slots.OfType<PeerSlot>().SelectMany(static slot => slot.Checks).Select(static it => Contact(it.Value.Reached, it.Key))];
 
@@ -147,15 +147,17 @@ internal sealed class PeerLinks : IDisposable
             from check in slot.Checks
             select new ContactAttempt(_services.Self.Id.Value, slot.Id.Value, check.Key, check.Value.Failure)];
 
-    /// <summary>Returns what the <see cref="Contacts"/> of those contain who reach a member; null if it is not connected.</summary>
+    /// <summary>
+    /// Returns the entry that a server's <see cref="Contacts"/> has once it reaches this member; null if the member is not connected.
+    /// </summary>
     public string? ContactOf(EnsembleMember member) =>
         (member.Id == _services.Self.Id ? _services.Self.ProcessId : SlotOf(member.Id).LinkedProcess) is { } process
         && PeerAddress.TryParse(member.PeerAddress, out var address) ? Contact(process, address) : null;
 
-    /// <summary>Tries the addresses of a member at once, so that <see cref="Contacts"/> is up to date.</summary>
+    /// <summary>Probes a member's addresses immediately, so that <see cref="Contacts"/> is up to date.</summary>
     public Task Confirm(ServerId id) => Task.WhenAll(SlotOf(id).Checks.Values.Select(static it => it.Confirm()));
 
-    /// <summary>Returns the last call of each server that was lately refused as no member.</summary>
+    /// <summary>Returns the last connection attempt of each server that was recently rejected as a non-member.</summary>
     public IEnumerable<UnlistedCall> UnlistedCalls() => _slots.Select(static slot => slot?.Unlisted).OfType<UnlistedCall>()
         .Where(static call => SystemClock.Instant() - call.At < CallIntervalMax);
 
@@ -173,7 +175,9 @@ internal sealed class PeerLinks : IDisposable
     public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) =>
         new AddressCheck(SlotOf(id), address, _services).FindProblemOrDuplicate();
 
-    /// <summary>Returns why linked members cannot be reached with other TLS options, but with the present ones.</summary>
+    /// <summary>
+    /// Returns a failure for each linked member that is reachable with the current TLS options but not with the given ones.
+    /// </summary>
     public async Task<LinkFailure[]> ProbeAllWith(PeerTls tls)
     {
         var changed = _services with { Tls = tls, DialsPlain = false };
@@ -193,7 +197,7 @@ internal sealed class PeerLinks : IDisposable
         await Task.WhenAny(Task.WhenAll(_slots.OfType<PeerSlot>().Select(static slot => slot.LinkEnded)), Task.Delay(waitMax));
     }
 
-    /// <summary>Closes all links at once.</summary>
+    /// <summary>Closes all links immediately.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -210,9 +214,10 @@ internal sealed class PeerLinks : IDisposable
     private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address.Canonical()}";
 
     /// <summary>
-    /// The autopilot's file may name only new servers, so the members that call them have no line. A certificate that matches another line
-    /// is enough for them, since its holder could call with that line's id, or join in place of this server. Any trusted certificate would
-    /// let a stranger's cluster in.
+    /// Returns the addresses that the certificate of a caller without a server line may match. The autopilot's file may list only new
+    /// servers, so the existing members that connect to them have no line. Matching another line is enough, since that certificate's holder
+    /// could already connect with that line's id, or join in place of this server. Accepting any trusted certificate would let a foreign
+    /// cluster in.
     /// </summary>
     private PeerAddress[] AddressesForUnlisted()
     {

@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="address">The address of the port.</param>
 /// <param name="services">The services that all links share.</param>
 /// <param name="slots">Returns the slot of a server.</param>
-/// <param name="addressesForUnlisted">Returns the addresses of which a caller without a server line must prove one.</param>
+/// <param name="addressesForUnlisted">Returns the addresses that the certificate of a caller without a server line may match.</param>
 /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
 internal sealed class PeerListener(
     ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots, Func<PeerAddress[]> addressesForUnlisted)
@@ -12,7 +12,9 @@ internal sealed class PeerListener(
 {
     private const int Backlog = 128;
 
-    /// <summary>A stranger can vary the reason of its refusal, as by the name in its certificate.</summary>
+    /// <summary>
+    /// Rate-limited, because an attacker can defeat the duplicate filter by varying the rejection reason, such as the certificate name.
+    /// </summary>
     private readonly RateLimitedLogger _refusals = new(services.Log, linesMax: 20, TimeSpan.FromSeconds(10));
 
     public bool TakesEachAddress => services.Authenticates;
@@ -75,7 +77,7 @@ internal sealed class PeerListener(
         finally
         {
             if (link is null)
-                greeting.Transport.Dispose();   // a TLS session has native memory, which strangers must not pile up
+                greeting.Transport.Dispose();   // or attackers could pile up the native memory of TLS sessions
         }
     }
 

@@ -25,7 +25,9 @@ internal sealed class PeerSecrets(string? text)
     public bool HasSecret => Own.Length > 0;
 
     /// <summary>Whether a text has secrets, and each is long enough.</summary>
-    /// <remarks>A stranger could guess a heading, a placeholder, or the first line of an encrypted file. One line is enough.</remarks>
+    /// <remarks>
+    /// Rejects lines that look like a heading, a placeholder or an encrypted file's header: one guessable line would let an attacker in.
+    /// </remarks>
     public static bool AreValid(string text) => Lines(text) is [_, ..] lines && Array.TrueForAll(lines, static line =>
         line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && !line.Any(char.IsWhiteSpace) && !ConfigFiles.HasLostBytes(line)
         && (char.IsLetterOrDigit(line[0]) || line[0] is '+' or '/' or '-' or '_'));

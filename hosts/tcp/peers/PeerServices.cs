@@ -25,7 +25,10 @@ internal sealed record PeerServices(
 {
     private const int LinuxTcp = 6, LinuxUserTimeout = 18;
 
-    /// <summary>Its connections need room but no slots. So they share one worker, which is all that strangers can take.</summary>
+    /// <summary>
+    /// Peer connections count against the gate's capacity but take no TLS slots. So they share one worker thread, which bounds the CPU time
+    /// that attackers can use.
+    /// </summary>
     private readonly SocketGate _gate = new("quorate members", new(
         TlsWorkers: 0, Handshakes: 0, PeerOptions.HandshakeTimeout, TimeoutWhenFull: TimeSpan.FromMilliseconds(200),
         WaitMax: PeerOptions.HandshakeTimeout));
@@ -45,7 +48,9 @@ internal sealed record PeerServices(
     /// <summary>Whether the peer port accepts connections that begin with a plaintext hello, although it has <see cref="Tls"/>.</summary>
     public bool AcceptsPlain { get; init; }
 
-    /// <summary>Whether each caller must prove that it is a member. Otherwise a further address could let strangers in.</summary>
+    /// <summary>
+    /// Whether each caller must prove that it is a member. If not, listening on additional addresses could let attackers in.
+    /// </summary>
     public bool Authenticates => Self.Secrets.HasSecret || (Tls is not null && !AcceptsPlain);
 
     /// <summary>Connects to a host for a link.</summary>
@@ -63,7 +68,7 @@ internal sealed record PeerServices(
         if (Tls is null || DialsPlain)
             return (plain, null);
         var pending = PendingOf(socket);
-        pending.TryEnter(room: null);   // strangers cannot take its room
+        pending.TryEnter(room: null);   // no limit, so that unauthenticated callers cannot crowd out our own dials
         try
         {
             return await Tls.Authenticate(pending, plain, host);
@@ -102,7 +107,7 @@ internal sealed record PeerServices(
     /// <summary>Sets the socket options for a link.</summary>
     /// <remarks>
     /// Consensus detects failed members with its own timers. These options only close a connection whose packets are lost. After a network
-    /// failure a new connection works at once, while TCP would retransmit on the old one at ever longer intervals.
+    /// failure a new connection works immediately, while TCP would retransmit on the old one at ever longer intervals.
     /// </remarks>
     public void Prepare(Socket socket)
     {

@@ -40,16 +40,18 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>From where and when a server with a trusted certificate was last refused, because no member has this id.</summary>
     public UnlistedCall? Unlisted { get; set; }
 
-    /// <summary>The process whose last call had a wrong secret; null if there was a link since. A probe proves no secret.</summary>
+    /// <summary>
+    /// The process that last connected with a wrong secret; null if there was a link since. Kept because probes do not check secrets.
+    /// </summary>
     public ulong? WithWrongSecret { get; set; }
 
-    /// <summary>Whether the member has last answered a probe at another address than a loopback one.</summary>
+    /// <summary>Whether the member's last answer to a probe came from a non-loopback address.</summary>
     public bool IsRemote { get; set; }
 
-    /// <summary>The address of this machine at which the last probe of the linked member has arrived.</summary>
+    /// <summary>The local address on which the linked member's last probe arrived.</summary>
     public IPAddress? ProbedAt { get; set; }
 
-    /// <summary>The checks of the addresses. It is replaced, and never changed.</summary>
+    /// <summary>The check for each address. The dictionary is replaced, never mutated.</summary>
     public Dictionary<PeerAddress, AddressCheck> Checks { get; set; } = [];
 
     /// <summary>Completes when there is no link.</summary>
@@ -87,7 +89,7 @@ internal sealed class PeerSlot(ServerId id)
         }
     }
 
-    /// <summary>Closes the link at once. Later links are closed as well.</summary>
+    /// <summary>Closes the link immediately. Later links are closed as well.</summary>
     public void Close()
     {
         _isClosed = true;

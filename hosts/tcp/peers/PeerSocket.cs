@@ -42,7 +42,7 @@ internal sealed class PeerSocket(
     /// <summary>Completes when the link has ended. The kernel learns that before any event of a new link with the same member.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>The traffic so far. Receives are counted below TLS, because a narrow link can take long to deliver one record.</summary>
+    /// <summary>The traffic so far. Receives are counted below TLS, because a slow link can take long to deliver one record.</summary>
     /// <remarks>A pending receive does not prove that this side reads: the kernel thread completes it, and may be busy.</remarks>
     public LinkActivity Activity => new(_sends, plain.Receives, IsReading: _isReceiving && !plain.HasUnreadBytes);
 
@@ -70,7 +70,7 @@ internal sealed class PeerSocket(
         }
         finally
         {
-            // The reason is settled before the peer sees the end, since its next connection would give another reason.
+            // Fix the reason before closing, because the peer's reconnect would then report this link as replaced.
             why = _endReason ?? why;
             transport.Dispose();
             services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.PeerDisconnected, Id, this));
@@ -93,7 +93,7 @@ internal sealed class PeerSocket(
         Abort($"it is not reading its input, and {Output.UnsentBytes} bytes are unsent");
     }
 
-    /// <summary>Closes the link at once, with a reason for the log.</summary>
+    /// <summary>Closes the link immediately, with a reason for the log.</summary>
     public void Abort(string why = "this server is shutting down")
     {
         _endReason ??= why;

@@ -40,7 +40,7 @@ internal sealed class PeerTls
             + "If the host in the server line is wrong instead, correct that.");
     }
 
-    /// <summary>Says why a check for revocation would fail after a restart, which forgets all answers. Never waits for one.</summary>
+    /// <summary>Returns why the revocation check would fail after a restart, which clears the cached responses. Never blocks.</summary>
     public FileWarning? FindRevocation()
     {
         if (!_options.CheckRevocation)
@@ -57,8 +57,12 @@ internal sealed class PeerTls
     public string? FaultOf(TlsOptions next) => Certificates.Current.FaultOfSuccessor(
         _options, next, TlsCertificates.Read(next, PeerOptions.TlsPrefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
 
-    /// <summary>From now on, a changed certificate is tried with the other members first. Their trust stores may differ.</summary>
-    /// <remarks>A member that the new trust store refuses does not count: the former certificate would not save that link.</remarks>
+    /// <summary>
+    /// Makes each reload test a changed certificate against the other members first, because their trust stores may differ.
+    /// </summary>
+    /// <remarks>
+    /// Ignores members that our own new trust store rejects: keeping the previous certificate would not save those links.
+    /// </remarks>
     public void TryChangesWith(Func<PeerTls, Task<LinkFailure[]>> probe) => Certificates.Postpone = (former, next) => former.KeepIfRefused(
         next, _options, () => Array.Find(probe(new(_options, _verifyHosts)).GetAwaiter().GetResult(), static it => !it.IsOwnRejection));
 

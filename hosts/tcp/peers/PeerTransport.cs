@@ -2,8 +2,9 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>A connection with another member on Linux. After its handshake, the kernel thread receives from it.</summary>
 /// <remarks>
-/// All other waits are those of the <see cref="SocketWaiter"/>. So neither strangers nor probes take the time of the kernel thread, and a
-/// full socket is filled again during a batch. Close the socket only by disposing this transport, which ends the waits.
+/// Handshake receives and blocked sends wait in the <see cref="SocketWaiter"/>. So unauthenticated callers and probes cost the kernel
+/// thread no time, and a blocked send can resume during a batch. Close the socket only by disposing this transport, which cancels the
+/// waits.
 /// </remarks>
 internal sealed class PeerTransport(Socket socket, SocketPoller poller) : PolledTransport(socket, poller)
 {
@@ -13,8 +14,8 @@ internal sealed class PeerTransport(Socket socket, SocketPoller poller) : Polled
     private volatile bool _isPolled;
 
     /// <summary>
-    /// A round can be long, and a heartbeat must not wait many rounds behind entries or a snapshot. These receives take at least a
-    /// megabyte, also below TLS.
+    /// A poller round can be long, and a heartbeat must not wait many rounds behind entries or a snapshot. This many receives can drain at
+    /// least a megabyte, even with TLS.
     /// </summary>
     protected override int ReceivesPerRound => 64;
 

@@ -42,7 +42,7 @@ internal sealed class Peers
         _unflushed.Clear();
     }
 
-    /// <summary>Closes all links: at once, or after the flushed frames are sent.</summary>
+    /// <summary>Closes all links: immediately, or after the flushed frames are sent.</summary>
     public void CloseAll(bool atOnce)
     {
         foreach (var link in _links)

@@ -9,7 +9,7 @@ internal sealed class SecretTls
 {
     private const string NoCertificate = "it presented no certificate";
 
-    /// <summary>Elsewhere the system chooses, because macOS and Windows 10 cannot accept TLS 1.3.</summary>
+    /// <summary>TLS 1.3 on Linux. Elsewhere the OS chooses, because macOS and Windows 10 cannot accept TLS 1.3.</summary>
     private static readonly SslProtocols Protocols = OperatingSystem.IsLinux() ? SslProtocols.Tls13 : SslProtocols.None;
 
     /// <summary>.NET builds a chain for each certificate. It must not download anything for that.</summary>
@@ -62,7 +62,7 @@ internal sealed class SecretTls
         {
             await stream.DisposeAsync();
             if (refusal is null && Transport.IsEnd(e))
-                throw;   // a member that stops or is slow says nothing about TLS, and needs no advice on it
+                throw;   // a stopped or slow member is not a TLS problem, so give no TLS advice
             throw new AuthenticationException($"the TLS handshake failed ({refusal ?? TlsHandshake.ReasonOf(e)})", e);
         }
 
@@ -87,7 +87,9 @@ internal sealed class SecretTls
         return PemKeys.MakeUsable(request.CreateSelfSigned(DateTimeOffset.UnixEpoch, noExpiry));
     }
 
-    /// <summary>A relay can complete this handshake, and the collector does not see the native memory of certificates.</summary>
+    /// <summary>
+    /// Frees certificates eagerly: a man in the middle can complete this handshake, and the GC does not see their native memory.
+    /// </summary>
     private static void DisposeElements(X509Chain? chain)
     {
         if (chain is null)

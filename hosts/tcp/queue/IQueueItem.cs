@@ -6,6 +6,6 @@ internal interface IQueueItem
     /// <summary>The approximate number of bytes that the item occupies.</summary>
     int MemorySize { get; }
 
-    /// <summary>Whether the item passes those without priority, and does not wait for the room that they take.</summary>
+    /// <summary>Whether the item overtakes normal items, and is not blocked when they fill the queue.</summary>
     bool HasPriority { get; }
 }

@@ -9,8 +9,8 @@ namespace Quorate.Hosts.Tcp;
 /// <para>
 /// Both the number of items and their memory are limited. A producer that finds the queue full waits without blocking a thread. It
 /// continues when half of the queue is free, so that there are few wake-ups at the limit too. <see cref="PutUrgent"/> ignores the limit: it
-/// is for items that are limited elsewhere (disk completions, the end of a connection) and must never wait for room.
-/// Items with priority pass the others, and only other such items count against their limits.
+/// is for items that are limited elsewhere (disk completions, the end of a connection) and must never wait for space. Items with priority
+/// overtake the others, and only other such items count against their limits.
 /// </para>
 /// <para>
 /// The consumer waits on an event: waking it costs a third of <see cref="Monitor.Wait(object)"/>, and the wake-up is most of the latency of
@@ -20,7 +20,9 @@ namespace Quorate.Hosts.Tcp;
 /// While the consumer waits, it can let producers do its work, which needs no wake-up at all: <see cref="TryProcessInline"/>. Only one
 /// thread at a time processes items, and no inline item overtakes one in the queue.
 /// </para>
-/// <para>With a poller, the consumer waits in that. Before it takes items, it completes the receives of sockets, which add theirs.</para>
+/// <para>
+/// With a poller, the consumer waits in the poller instead. It first completes pending socket receives, which enqueue their items.
+/// </para>
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A sender may set the event after the mailbox was closed: its finalizer frees it.")]
 internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? poller = null) where T : struct, IQueueItem
@@ -48,7 +50,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         }
     }
 
-    /// <summary>The number of items, including those whose producers wait for room.</summary>
+    /// <summary>The number of items, including those whose producers wait for space.</summary>
     public int Count
     {
         get
@@ -58,7 +60,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         }
     }
 
-    /// <summary>How many items of the last <see cref="Take"/> have not passed an older one. Consumer only.</summary>
+    /// <summary>How many items of the last <see cref="Take"/> have not overtaken an older one. Consumer only.</summary>
     public int TakenInOrder { get; private set; }
 
     /// <summary>Adds an item; waits while the queue is full. Returns false if the queue is closed.</summary>
@@ -158,7 +160,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
             }
             signals = Add(in item);
         }
-        // Outside the lock, which the consumer needs at once.
+        // Signal outside the lock, because the consumer takes it as soon as it wakes.
         if (signals)
             Signal();
         return true;

@@ -1,7 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The connections that the host has refused because of a limit, until the kernel has counted them. Thread-safe.</summary>
-/// <remarks>At most one input waits for all of them, so that a flood of connections does not fill the queue of the kernel thread.</remarks>
+/// <remarks>
+/// At most one input is queued for all of them, so that a flood of connections does not fill the queue of the kernel thread.
+/// </remarks>
 internal sealed class RefusedConnections(Mailbox<QueuedInput> mailbox)
 {
     private long _count;

@@ -1,13 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The way from the receive loop of one socket to the kernel: inline if possible, otherwise through the queue.</summary>
+/// <summary>Passes inputs from one socket's receive loop to the kernel: inline if possible, otherwise through the queue.</summary>
 /// <remarks>
 /// The loop runs on a thread that polls other sockets too, so it must not keep that thread for long. Large inputs are therefore queued. So
-/// is some of the input of a peer that answers each inline batch before the next receive, since its loop would never wait.
+/// are inputs after many synchronous receives in a row, because the loop of a very fast peer would otherwise never yield.
 /// </remarks>
 internal sealed class SocketInputs(Transport transport, Mailbox<QueuedInput> mailbox)
 {
-    /// <summary>The number of receives in a row that need not wait, after which inputs are queued.</summary>
+    /// <summary>The number of consecutive synchronous receives after which inputs are queued.</summary>
     public const int ImmediateReceivesMax = 32;
 
     private const int InlineBytesMax = 4 << 10;

@@ -8,11 +8,11 @@ internal static class DigestFile
     /// <summary>Reads the file, and again when it has changed.</summary>
     /// <param name="path">The file.</param>
     /// <param name="algorithm">The hash of the digest scheme, such as SHA1.</param>
-    /// <exception cref="StartRefusedException">The file cannot be used. The message has nothing of its content.</exception>
+    /// <exception cref="StartRefusedException">The file cannot be used. The message reveals none of its contents.</exception>
     public static Reloadable<HashSet<string>> Read(string path, string algorithm) =>
         new([("quorate.digestFile", path)], isWatched: true, () => Parse(path, algorithm));
 
-    /// <summary>Says how to make an identity if no password can yield this one; otherwise null.</summary>
+    /// <summary>Returns instructions for generating an identity if this one is malformed; otherwise null.</summary>
     public static string? FaultOf(string identity, string algorithm)
     {
         if (identity.Split(':') is [_, var hash] && IsHash(hash, algorithm))

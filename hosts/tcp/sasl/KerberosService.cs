@@ -42,7 +42,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         return identity;
     }
 
-    /// <summary>Makes the Kerberos library use the present keys of the service. It has one key file for the whole process.</summary>
+    /// <summary>Makes the Kerberos library use the service's current keys. It has one keytab for the whole process.</summary>
     /// <param name="isDryRun">Whether the file is only checked.</param>
     /// <exception cref="FormatException">The file cannot be used, or the library is missing.</exception>
     public void UseKeyTab(bool isDryRun = false)
@@ -110,7 +110,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     /// <summary>Returns the path in the name of a key file, which may begin with a type such as FILE:.</summary>
     private static string PathOf(string name) => name.Split(':', 2) is ["file" or "FILE" or "WRFILE", var path] ? path : name;
 
-    /// <summary>Returns the default_realm of krb5.conf, or null. As in ZooKeeper, the rule DEFAULT shortens only its users.</summary>
+    /// <summary>Returns the default_realm of krb5.conf, or null. As in ZooKeeper, the DEFAULT rule applies only to that realm.</summary>
     private static string? FindDefaultRealm()
     {
         if (Open(out var context) != 0)

@@ -26,9 +26,9 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
             KerberosService? kerberos = null;
             foreach (var (module, moduleOptions) in modules)
             {
-                AddPasswords(moduleOptions, passwords);   // of any module: Kafka's guides use one of Kafka for ZooKeeper
+                AddPasswords(moduleOptions, passwords);   // from any module: Kafka's guides use a Kafka module for ZooKeeper
                 var keyTab = module.StartsWith("com.ibm.", StringComparison.Ordinal) ? "useKeytab" : "keyTab";
-                if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))   // ZooKeeper is the service of the first one
+                if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))   // as in ZooKeeper, the first one wins
                     kerberos ??= new(moduleOptions.GetValueOrDefault(keyTab), moduleOptions.GetValueOrDefault("principal"), options);
             }
             kerberos?.UseKeyTab(isDryRun);

@@ -6,7 +6,7 @@ internal sealed class FairSlots<T>(int max) where T : class
     private readonly object _gate = new();
     private readonly AddressShares<T> _shares = new();
 
-    /// <summary>Takes a slot: if none is free, that of the oldest holder from the address with the most.</summary>
+    /// <summary>Takes a slot. If none is free, evicts the oldest holder from the address that holds the most slots.</summary>
     /// <returns>The holder that has lost its slot, and that the caller must close; null for none.</returns>
     public T? Take(T holder, IPAddress address)
     {

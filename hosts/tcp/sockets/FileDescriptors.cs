@@ -83,7 +83,7 @@ internal static partial class FileDescriptors
         }
     }
 
-    /// <summary>The enumeration of .NET would examine each open file, and wait for a volume that hangs.</summary>
+    /// <summary>Counts with readdir, because .NET's enumeration would stat each open file and block on a hung volume.</summary>
     private static int? Count()
     {
         if (OperatingSystem.IsWindows() || OpenList(OperatingSystem.IsMacOS() ? "/dev/fd" : "/proc/self/fd") is not (not 0 and var list))

@@ -22,13 +22,13 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Whether the port comes from the ensemble's member list and not from the configuration.</summary>
     internal bool IsListed => Configured is not null;
 
-    /// <summary>The address of the configuration that this one from the member list replaces.</summary>
+    /// <summary>The configured address, if this address from the member list overrides it.</summary>
     internal ListenAddress? Configured { get; init; }
 
     /// <summary>Whether the member list has this configured address too, and would overrule a change of the configuration.</summary>
     internal bool IsAlsoListed { get; init; }
 
-    /// <summary>The key that gives this port from the member list another use in the same server; null for none.</summary>
+    /// <summary>The key that already assigns this member-list port to another listener of this server; null for none.</summary>
     internal string? UsedFor { get; init; }
 
     /// <summary>The host that clientPortAddress names; null for none. The member list cannot open the port beyond it.</summary>
@@ -37,10 +37,12 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Whether a port for clients at 127.0.0.1 also listens on ::1, because localhost can mean either.</summary>
     internal bool HasBothLoopbacks { get; init; }
 
-    /// <summary>What <see cref="LookUp"/> has found; null if <see cref="Bind(int)"/> is to look it up.</summary>
+    /// <summary>The cached result of <see cref="LookUp"/>; null to let <see cref="Bind(int)"/> resolve the host.</summary>
     internal IPAddress[]? Found { get; init; }
 
-    /// <summary>Whether a failure of <see cref="Bind(int)"/> may pass: the host is a name that does not lead to this machine yet.</summary>
+    /// <summary>
+    /// Whether a failure of <see cref="Bind(int)"/> may be transient: the host is a name that does not resolve to this machine yet.
+    /// </summary>
     internal bool MayResolveLater(StartRefusedException failure)
     {
         var isName = Host is not null && !IPAddress.TryParse(Host, out _);
@@ -61,7 +63,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     internal bool IsSameAs(ListenAddress? other) =>
         other is not null && Port == other.Port && string.Equals(Host, other.Host, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Refuses addresses of which two need the same port. The system would say that another process has it.</summary>
+    /// <summary>Rejects two addresses that need the same port. The bind error would wrongly blame another process.</summary>
     internal static void RefuseShared(ListenAddress[] all)
     {
         foreach (var (index, second) in all.Index())
@@ -75,7 +77,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     internal bool IsOnAllAddresses => IsAny(Host ?? "::");
 
-    /// <summary>Returns whether this machine has an address of a host. It can wait for a name server.</summary>
+    /// <summary>Returns whether a host resolves to an address of this machine. May block on DNS.</summary>
     internal static bool IsLocal(string host)
     {
         try
@@ -92,7 +94,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Returns host:port, with * for all addresses.</summary>
     public override string ToString() => new PeerAddress(Host ?? "*", Port).ToString();
 
-    /// <summary>Returns the addresses of the host on which the port may listen. It can wait for a name server.</summary>
+    /// <summary>Returns the addresses of the host on which the port may listen. May block on DNS.</summary>
     internal IPAddress[] LookUp()
     {
         var addresses = Resolve();
@@ -110,7 +112,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <exception cref="StartRefusedException">The address cannot be bound. The message says what to change.</exception>
     internal Socket Bind(int backlog)
     {
-        // A name can also have addresses of other machines, or a former one.
+        // A name can also resolve to other machines, or to a stale address.
         var addresses = Found ?? LookUp();
         for (var i = 0; ; i++)
             try
@@ -123,7 +125,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             }
     }
 
-    /// <summary>As <see cref="Bind(int)"/>, at each address of this machine that the name has, unless the first is loopback.</summary>
+    /// <summary>Like <see cref="Bind(int)"/>, for every local address that the name resolves to, unless the first is loopback.</summary>
     internal Socket[] BindEach(int backlog)
     {
         List<Socket> all = [Bind(backlog)];
@@ -158,10 +160,10 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         }
     }
 
-    /// <summary>As <see cref="Bind(int)"/>, if this process closed its addresses with the same port. It does not keep the socket.</summary>
+    /// <summary>Checks that this address could be bound once this process closes its own sockets on the same port.</summary>
     internal void TryInPlaceOf(ListenAddress[] bound)
     {
-        // The own sockets can be in the way, so only the host is tried, unless another process listens there.
+        // Our own sockets may hold the port, so test only the host, unless another process is listening there.
         var address = bound is [] || IsTakenByAnother(bound) ? this : this with { Port = 0 };
         address.Bind(backlog: 1).Dispose();
     }

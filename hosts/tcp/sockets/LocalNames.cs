@@ -1,10 +1,12 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Checks the names and addresses on which the server is to listen.</summary>
-/// <remarks>.NET adds the addresses of all interfaces to those of the machine's own name, and others would not reach those.</remarks>
+/// <remarks>
+/// For the machine's own name, .NET also returns every interface's address, but other machines would not connect to those.
+/// </remarks>
 internal static unsafe partial class LocalNames
 {
-    /// <summary>Returns the addresses that the resolver has for a name. It can wait for a name server.</summary>
+    /// <summary>Returns the addresses that the resolver has for a name. May block on DNS.</summary>
     /// <exception cref="SocketException">The lookup has failed.</exception>
     public static IPAddress[] LookUp(string name)
     {
@@ -31,7 +33,7 @@ internal static unsafe partial class LocalNames
         && (address.IsIPv6Multicast || address.GetAddressBytes() is [>= 224 and < 240, _, _, _] || RouteToSelf(address) switch
         {
             SocketError.AddressNotAvailable or SocketError.NetworkUnreachable or SocketError.HostUnreachable => true,
-            // A policy against UDP denies access, too.
+            // A broadcast address gives this error, but so does a policy that blocks UDP.
             SocketError.AccessDenied => RouteToSelf(address, mayBroadcast: true) is not SocketError.AccessDenied,
             _ => false,
         });
@@ -41,7 +43,8 @@ internal static unsafe partial class LocalNames
         try
         {
             using var probe = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp) { EnableBroadcast = mayBroadcast };
-            // IPv6 would route from any source. Given the choice, it takes the destination if the machine has that (RFC 6724, rule 1).
+            // Bind only for IPv4, since IPv6 routes from any source. An unbound IPv6 socket picks the destination as its source if that
+            // address is local (RFC 6724, rule 1).
             if (address.AddressFamily is AddressFamily.InterNetwork)
                 probe.Bind(new IPEndPoint(address, 0));
             probe.Connect(address, IPEndPoint.MaxPort);

@@ -14,7 +14,9 @@ internal sealed class OutputBudget(long congestion, long each, long all)
     /// </summary>
     public long Max { get; set; } = all;
 
-    /// <summary>The unsent bytes from which large replies are shared. Below them, a copy into a pooled buffer costs less.</summary>
+    /// <summary>
+    /// The total of unsent bytes at which large replies start to be shared. Below it, copying into a pooled buffer is cheaper.
+    /// </summary>
     public long SharesFrom { get; init; } = long.MaxValue;
 
     public SharedChunks Shared { get; } = new();

@@ -58,7 +58,9 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
         { Error = (e as SocketException)?.SocketErrorCode ?? default };
 }
 
-/// <summary>The last attempt of one member to reach another at an address. It has no failure if it succeeded, or is the first.</summary>
+/// <summary>
+/// The last attempt of one member to reach another at an address. The failure is null if it succeeded, or if no attempt has finished yet.
+/// </summary>
 internal sealed record ContactAttempt(int From, int To, PeerAddress Address, LinkFailure? Failure);
 
 /// <summary>A refused connection of a server that is not in the member list.</summary>
@@ -79,7 +81,9 @@ internal static class PeerFaults
     public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile). "
         + "Members reload a changed file automatically. Restart any member whose configuration you change.";
 
-    /// <summary>Comes before advice to change myid. Such members may serve, and would not start with another id than their data.</summary>
+    /// <summary>
+    /// Precedes any advice to change myid: members with swapped ids may be serving, and would not restart if myid differed from their data.
+    /// </summary>
     public const string SwappedIds =
         "If members have each other's ids, do not edit myid: stop them and swap their data directories, including myid and any dataLogDir.";
 

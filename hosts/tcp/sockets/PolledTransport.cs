@@ -32,7 +32,7 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
         }
     }
 
-    /// <summary>Completes the pending receive. Without one, reading is paused, and so is watching.</summary>
+    /// <summary>Completes the pending receive. If there is none, reading is paused, so the socket is removed from the poller.</summary>
     public void OnReadable()
     {
         for (var i = 0; i < ReceivesPerRound; i++)
@@ -95,7 +95,9 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
     /// <summary>Turns an outcome of <see cref="TryReceive"/> into the result of a receive.</summary>
     protected int ResultOf(int outcome) => outcome >= 0 ? outcome : ResultOfFailure(-outcome);
 
-    /// <summary>Returns 0, as at an orderly end. Thousands of clients can fail at once, and exceptions would hold up the poller.</summary>
+    /// <summary>
+    /// Reports a failure as a normal close. Thousands of clients can fail simultaneously, and exceptions would stall the poller.
+    /// </summary>
     protected virtual int ResultOfFailure(int error) => 0;
 
     /// <summary>Completes the pending receive if it can. Returns whether its buffer is full, so that more bytes may wait.</summary>

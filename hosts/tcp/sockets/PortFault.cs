@@ -10,8 +10,8 @@ internal enum PortFaultKind
 {
     /// <summary>The machine no longer has the address.</summary>
     AddressLost,
-    /// <summary>The name no longer leads to the address, or leads to loopback first.</summary>
+    /// <summary>The name no longer resolves to the address, or resolves to loopback first.</summary>
     NameMoved,
-    /// <summary>The name has led to a loopback address, and the port is bound there.</summary>
+    /// <summary>The name resolved to a loopback address, and the port is bound there.</summary>
     NameIsLoopback,
 }

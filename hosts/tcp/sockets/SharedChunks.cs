@@ -1,6 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The pieces of large unsent replies, each content once, however many clients wait for it. Thread-safe.</summary>
+/// <summary>
+/// Deduplicates the chunks of large unsent replies, so that identical content is stored once for all clients. Thread-safe.
+/// </summary>
 /// <remarks>Pieces are found by their content, so that the kernel's cache need not outlive a batch.</remarks>
 internal sealed class SharedChunks
 {
@@ -8,7 +10,7 @@ internal sealed class SharedChunks
     private readonly Dictionary<int, Chunk> _byHash = [];
     private long _savedBytes;
 
-    /// <summary>The bytes that a copy for each user would take in addition.</summary>
+    /// <summary>The bytes saved compared with keeping one copy per client.</summary>
     public long SavedBytes => Volatile.Read(ref _savedBytes);
 
     /// <summary>Returns a chunk with these bytes. Pass it to <see cref="Release"/> once.</summary>
@@ -38,7 +40,7 @@ internal sealed class SharedChunks
         }
     }
 
-    /// <summary>Bytes that never change. They go to no pool, since the send of an evicted client may still read them.</summary>
+    /// <summary>An immutable chunk. It is not pooled, because an evicted client's pending send may still be reading it.</summary>
     internal sealed class Chunk(int hash, byte[] bytes)
     {
         public int Hash => hash;

@@ -14,11 +14,11 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
 
     public void Dispose() => Array.ForEach(sockets, static socket => socket.Dispose());
 
-    /// <summary>Returns an endpoint of a connection. A socket for both families shows IPv4 addresses as IPv6 ones.</summary>
+    /// <summary>Converts an IPv4-mapped endpoint, as a dual-stack socket reports it, back to IPv4.</summary>
     public static IPEndPoint Unmapped(EndPoint? end) =>
         end is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped ? new(mapped.Address.MapToIPv4(), mapped.Port) : (IPEndPoint)end!;
 
-    /// <summary>Returns the number by which an address gets its fair share. A stranger cannot choose that of another address.</summary>
+    /// <summary>Returns an address's key for fair sharing. The hash is randomized, so an attacker cannot force a collision.</summary>
     public static ulong KeyOf(IPAddress address) => (uint)HashCode.Combine(address);
 
     /// <summary>Passes on each new connection until the listener is disposed.</summary>
@@ -47,8 +47,8 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
                 var begun = SystemClock.Instant();
                 var accepting = socket.AcceptAsync();
                 var wasReady = accepting.IsCompleted;
-                // A new connection runs batches inline. So a series of them must not keep the thread that polls all sockets, and the
-                // first must not run under the lock of the caller. A busy pool delays each yield, so a thread of it accepts several.
+                // A new connection runs batches inline. Yield, so that a run of accepts does not occupy the socket polling thread, and the
+                // first does not run under the caller's lock. Yields are slow on a busy pool, so a pool thread accepts several per turn.
                 if (wasReady && (ready++ % AcceptsPerTurn == 0 || !Thread.CurrentThread.IsThreadPoolThread))
                     await Task.Yield();
                 var accepted = await accepting;

@@ -15,10 +15,12 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     private const int FullBytes = 64 << 10;
     private const int SegmentsKept = 32;
 
-    /// <summary>The size from which a send of its own costs less than copying the bytes.</summary>
+    /// <summary>The size at which a separate send becomes cheaper than copying the bytes.</summary>
     private const int DirectBytes = 32 << 10;
 
-    /// <summary>The same for the first frames of a batch. Usually no others follow, so their send replaces that of the flush.</summary>
+    /// <summary>
+    /// The lower threshold for a batch's first frames. Usually no others follow, so the direct send replaces the flush's send.
+    /// </summary>
     private const int FirstDirectBytes = 4 << 10;
 
     /// <summary>The length and the header of a reply. They differ between the clients that read the same znode.</summary>
@@ -30,7 +32,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     private int _filled;
     private bool _sending;
     private Segment _taken = Segment.Empty;
-    private byte[]? _sharedInFlight;   // of the thread that sends
+    private byte[]? _sharedInFlight;   // used only by the sending thread
     private LinkedListNode<SocketOutput>? _node;
     private bool _ending;
     private bool _over;
@@ -51,7 +53,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
 
     long IEvictable.WaitsSince { get; set; }
 
-    /// <summary>Whether data were appended since the last flush. Kernel thread only.</summary>
+    /// <summary>Whether data was appended since the last flush. Kernel thread only.</summary>
     public bool Unflushed { get; set; }
 
     /// <summary>The number of appended bytes that the socket has not taken yet.</summary>
@@ -71,7 +73,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     }
 
     /// <summary>Appends complete frames. Returns false if the peer reads so slowly that the connection must be closed.</summary>
-    /// <remarks>Large frames are sent at once. Only what the socket does not take is copied.</remarks>
+    /// <remarks>Large frames are sent immediately, and only the unsent remainder is copied.</remarks>
     public bool Append(ReadOnlySpan<byte> frames)
     {
         var isDirect = frames.Length >= (Unflushed ? DirectBytes : FirstDirectBytes);
@@ -131,7 +133,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         }
     }
 
-    /// <summary>Ends the output after all flushed data are sent. Nothing can be appended any more.</summary>
+    /// <summary>Ends the output after all flushed data is sent. Nothing can be appended any more.</summary>
     /// <returns>Whether the output has ended already.</returns>
     public bool End()
     {
@@ -150,7 +152,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     }
 
     /// <summary>Drops all unsent data, because the peer does not read them. Nothing can be appended any more.</summary>
-    /// <remarks>The budget gets the bytes back at once. Until the pending send fails, it would otherwise evict further outputs.</remarks>
+    /// <remarks>
+    /// The bytes return to the budget immediately. Otherwise the budget would evict more outputs until the pending send fails.
+    /// </remarks>
     public void Evict()
     {
         long dropped;
@@ -166,7 +170,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     }
 
     /// <summary>Appends the rest of a large reply. Its chunks end at the same places for all clients, however much was sent.</summary>
-    /// <remarks>The rest of a chunk that was sent in part is shared too, since most stalled sockets take the same bytes.</remarks>
+    /// <remarks>The remainder of a partly sent chunk is shared too, since most stalled sockets stop at the same offset.</remarks>
     private bool AppendShared(ReadOnlySpan<byte> frames, int sent)
     {
         var sharedFrom = Math.Max(sent, HeaderBytes);
@@ -374,7 +378,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     {
         public static readonly Segment Empty = new([], 0);
 
-        /// <summary>The rest of the buffer. That of the smallest buffer is part of what each connection counts.</summary>
+        /// <summary>
+        /// The unused part of the buffer. It is zero for the smallest buffer, which the fixed per-connection cost already covers.
+        /// </summary>
         public int UnusedBytes => Buffer.Length > FirstBytes ? Buffer.Length - Length : 0;
     }
 }

@@ -18,7 +18,7 @@ internal static class SocketPeek
         }
     }
 
-    /// <summary>Returns whether the other side will send no more. Only Linux shows an end that lies behind unread bytes.</summary>
+    /// <summary>Returns whether the other side will send no more. Only Linux reveals a FIN that follows unread bytes.</summary>
     public static bool HasEnded(Socket socket)
     {
         try

@@ -24,7 +24,7 @@ internal sealed partial class SocketPoller
     /// <summary>Waits for bytes or for <see cref="Wake"/>. May end early. Kernel thread only.</summary>
     public void Wait(int milliseconds)
     {
-        // Room for all sockets: a ping that stayed in its socket would be missing in the queued inputs, and its session might expire.
+        // Fetch the events of all sockets in one call: a ping left in its socket would not be queued, and its session might expire.
         if (_events.Length <= _watched * Epoll.EventLength)
             _events = new int[2 * (_watched + 1) * Epoll.EventLength];
         _ready = Epoll.Wait(_epoll, _events, milliseconds);

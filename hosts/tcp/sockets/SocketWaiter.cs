@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The waits of sockets that must stay unknown to the epoll of .NET. One thread serves them for the process. Linux only.</summary>
+/// <summary>Waits on sockets without registering them with .NET's epoll. One thread serves the whole process. Linux only.</summary>
 /// <remarks>
-/// A socket that has once waited in .NET wakes the thread of .NET for each later packet, whoever receives it. A wait of this class leaves
-/// nothing behind. Its caller continues on the thread of the waits, and must not block.
+/// After a single async .NET wait on a socket, every later packet wakes .NET's polling thread, no matter who receives it. This class
+/// unregisters the socket after each wait. Continuations run on its thread, and must not block.
 /// </remarks>
 internal static class SocketWaiter
 {
@@ -18,7 +18,7 @@ internal static class SocketWaiter
 
     /// <summary>Waits until a socket is readable or writable, or has failed. A socket can have one wait at a time.</summary>
     /// <param name="socket">The socket.</param>
-    /// <param name="mode">Whether to wait for bytes, or for room.</param>
+    /// <param name="mode">Whether to wait until the socket is readable or writable.</param>
     /// <param name="cancel">Ends the wait. Closing the socket does not.</param>
     public static async Task Wait(Socket socket, SelectMode mode, CancellationToken cancel)
     {
@@ -49,7 +49,7 @@ internal static class SocketWaiter
         }
         if (error != SocketError.Success)
             throw new SocketException((int)error);
-        socket.Blocking = true;   // a NetworkStream accepts no other socket
+        socket.Blocking = true;   // NetworkStream requires a blocking socket
     }
 
     private static SocketError BeginConnect(Socket socket, IPEndPoint endpoint)

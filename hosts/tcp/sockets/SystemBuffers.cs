@@ -4,7 +4,9 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>Errors are ignored: the socket may be closed already, and a sandbox may not know an option.</remarks>
 internal sealed partial class SystemBuffers(Socket socket)
 {
-    /// <summary>The bytes that may wait for the peer's window. Bytes in flight do not count, so a far client keeps its speed.</summary>
+    /// <summary>
+    /// The limit on unsent bytes in the socket (TCP_NOTSENT_LOWAT). Bytes in flight do not count, so distant clients keep their throughput.
+    /// </summary>
     private const int UnsentBytesMax = 32 << 10;
 
     /// <summary>The memory of a receive buffer at first. It holds the largest TLS record.</summary>
@@ -13,7 +15,7 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>The memory of a receive buffer that has grown.</summary>
     public const int LargeReceiveBytes = 256 << 10;
 
-    /// <summary>The most memory of a receive buffer that has shrunk again. It is enough for jumbo frames.</summary>
+    /// <summary>The maximum size of a receive buffer that has shrunk again. It is enough for jumbo frames.</summary>
     private const int ShrunkReceiveBytesMax = 64 << 10;
 
     /// <summary>The segments that a shrunk buffer holds. The system offers only a part of a buffer as the window.</summary>
@@ -40,7 +42,9 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>Whether the socket is among those that are measured.</summary>
     public bool IsWatched { get; set; }
 
-    /// <summary>Leaves the replies of a slow client to the process, which shares equal ones. Accepted sockets inherit this.</summary>
+    /// <summary>
+    /// Keeps a slow client's replies in the process, where identical ones are shared, rather than in the OS. Accepted sockets inherit this.
+    /// </summary>
     public static void LimitUnsent(Socket listener) => Set(listener, TcpLevel, NotSentLowWater, [UnsentBytesMax]);
 
     /// <summary>Gives the sockets of a listener a small receive buffer, since they take bytes even before they are accepted.</summary>
@@ -53,7 +57,7 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>Keeps the system from growing the receive buffer of a socket. Linux doubles the size that it is given.</summary>
     public static void KeepReceiveBufferSmall(Socket socket) => Set(socket, SocketLevel, ReceiveBuffer, [SmallReceiveBytes / 2]);
 
-    /// <summary>Lets the peer send more at once.</summary>
+    /// <summary>Enlarges the receive buffer and the TCP window.</summary>
     public void GrowReceiveBuffer()
     {
         Set(socket, SocketLevel, ReceiveBuffer, [LargeReceiveBytes / 2]);
@@ -76,10 +80,10 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>Limits how long the system keeps bytes that the peer does not take. They would outlast the socket by minutes.</summary>
     public void DropUnsentAfter(TimeSpan timeout) => Set(socket, TcpLevel, UserTimeout, [(int)timeout.TotalMilliseconds]);
 
-    /// <summary>Makes closing the socket a reset, which frees its buffers at once.</summary>
+    /// <summary>Makes closing the socket send a reset, which frees its buffers immediately.</summary>
     public void DropUnsentAtClose() => Set(socket, SocketLevel, Linger, [1, 0]);
 
-    /// <summary>Asks the system for the present sizes. Those of a closed socket are zero.</summary>
+    /// <summary>Reads the current buffer usage from the OS. It is zero for a closed socket.</summary>
     public void Measure(Instant now)
     {
         var (queued, received) = ReadMemory();

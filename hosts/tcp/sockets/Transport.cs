@@ -26,7 +26,7 @@ internal abstract class Transport : IDisposable
     /// <summary>Closes both directions in order. A pending receive returns 0. Never throws, even if the peer has closed already.</summary>
     public abstract ValueTask Shutdown();
 
-    /// <summary>Closes the connection at once. Pending operations fail.</summary>
+    /// <summary>Closes the connection immediately. Pending operations fail.</summary>
     public abstract void Dispose();
 
     /// <summary>Whether an exception of a receive or a send means that the connection has ended.</summary>

@@ -34,7 +34,7 @@ internal sealed class KernelMeters : IDisposable
             return;
         NextPublish = Instant.Never;
         _values = server.ReadMetrics();
-        if (_values.Count > 0)   // there are none during recovery, and the input that ends it must publish them at once
+        if (_values.Count > 0)   // there are none during recovery; publish as soon as it ends
             _next = now + Interval;
     }
 

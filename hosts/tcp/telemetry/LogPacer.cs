@@ -1,11 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Lets writes wait while the log is behind, so that no client can push lines out of the audit log. Thread-safe.</summary>
-/// <remarks>A hold lasts a second, and only progress of the log renews it. So a log that stands still does not stop the server.</remarks>
+/// <summary>
+/// Applies backpressure to writes while the log is behind, so that no client can force audit lines to be dropped. Thread-safe.
+/// </summary>
+/// <remarks>A hold lasts a second, and is renewed only when the log makes progress. So a stalled log does not stop the server.</remarks>
 /// <param name="bytesMax">The bytes of lines that may wait for a log that makes no progress.</param>
 internal sealed class LogPacer(long bytesMax)
 {
-    /// <summary>The bytes of writes that may be under way with an audit log. Their lines still come after a hold has begun.</summary>
+    /// <summary>The limit on in-flight write bytes when auditing. These writes still produce lines after a hold has begun.</summary>
     public const int UncommittedBytes = 256 << 10;
 
     private const int ProgressBytes = 256 << 10;
@@ -17,12 +19,12 @@ internal sealed class LogPacer(long bytesMax)
     /// <summary>Holds writes for that many tenths of a second; 0 ends the hold. Null without an audit log.</summary>
     public Action<byte>? Hold { get; set; }
 
-    /// <summary>Counts a line that is to wait. Returns false if it must be dropped.</summary>
+    /// <summary>Accounts for a line that is about to be queued. Returns false if it must be dropped.</summary>
     public bool TryAdd(int bytes)
     {
         lock (_gate)
         {
-            // A single multi can have more lines than fit into the usual share.
+            // Allow more while the log is making progress: the lines of a single multi can exceed the usual limit.
             if (_waiting > (_progress >= ProgressBytes ? 4 * bytesMax : bytesMax))
                 return false;
             if ((_waiting += bytes) > bytesMax / 16 && !_isBehind && Hold is not null)

@@ -19,7 +19,9 @@ internal static class PrintableText
         return escaped.ToString();
     }
 
-    /// <summary>Formats change the direction of writing, or have no width and so let one name look like another.</summary>
+    /// <summary>
+    /// Includes Unicode format characters, which change text direction or have zero width, and so let one name spoof another.
+    /// </summary>
     private static bool IsHidden(string text, int at) =>
         CharUnicodeInfo.GetUnicodeCategory(text, at > 0 && char.IsSurrogatePair(text, at - 1) ? at - 1 : at) is UnicodeCategory.Control
             or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;

@@ -12,7 +12,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
 
     /// <summary>Says why the files for members must not replace those in use, and what to do; null if they may.</summary>
     /// <param name="options">The options of the connections.</param>
-    /// <param name="hosts">The hosts of which the certificate must name one; null if they are unknown.</param>
+    /// <param name="hosts">The certificate must match one of these hosts; null if they are unknown.</param>
     public FileRefusal? RefusalForMembers(TlsOptions options, string[]? hosts)
     {
         var fault = FaultForMembers(hosts ?? HostsToKeep(options));
@@ -39,7 +39,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         return new(why, MayBePlanned: true);
     }
 
-    /// <summary>Describes why members with the former files and options would refuse one that starts with the next.</summary>
+    /// <summary>Returns why members with the previous files and options would reject a member that restarts with the new ones.</summary>
     public string? FaultAfterRestart(TlsOptions now, TlsOptions then, string[] hosts)
     {
         if (FaultForMembers(hosts) is { } fault)
@@ -96,7 +96,8 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         if (!Lacks(former.Leaf, ServerUsage) && Lacks(next.Leaf, ServerUsage))
             return next.Describe(X509ChainStatusFlags.NotValidForUsage, next.Leaf);
 
-        // The trust store of the client port is about clients, and may drop the authority of the server. So both stores must object.
+        // The client port's trust store is for verifying clients, and may drop the server's CA. So a fault counts only if both the old and
+        // the new store report it.
         var faultsBefore = former.Verify(former.Chain, ServerUsage);
         var newFaults = next.Verify(next.Chain, ServerUsage) & former.Verify(next.Chain, ServerUsage) & ~faultsBefore;
         if (newFaults != X509ChainStatusFlags.NoError)
@@ -104,7 +105,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         return faultsBefore.HasFlag(X509ChainStatusFlags.NotTimeValid) ? null : OtherAuthority();
     }
 
-    /// <summary>Whether the next certificate has a fault for which clients cannot be prepared.</summary>
+    /// <summary>Whether the new certificate has a fault that no change on the clients could accommodate.</summary>
     private bool IsWrongForAnyClient(TlsOptions options)
     {
         if (next.IsRefusedByClients || next.IsOfOtherMember(options))
@@ -133,7 +134,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         bool TrustsBoth(TlsCertificates store) => !store.Distrusts(former.Chain) && !store.Distrusts(next.Chain);
     }
 
-    /// <summary>Describes an intermediate certificate that the former chain has, and at which the next one breaks off.</summary>
+    /// <summary>Reports an intermediate certificate that the previous chain included, and that the new chain needs but lacks.</summary>
     private string? MissingIssuer()
     {
         var issuer = TopOf(next).Issuer;
@@ -147,7 +148,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         return isLost ? $"does not match {string.Join(" or ", hosts)}" : null;
     }
 
-    /// <summary>Returns the hosts of the former certificate, of which the next must name one.</summary>
+    /// <summary>Returns the previous certificate's hosts. The new certificate must match at least one of them.</summary>
     private string[] HostsToKeep(TlsOptions options)
     {
         // It must not lose a host of the server itself.
@@ -157,7 +158,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         if (former.WasOfOtherMember)
             return [];
 
-        // The next one may name a single host below a wildcard of the former. Loopback counts only without others.
+        // The new certificate may name a single host that the old wildcard covered. Loopback counts only if there are no other hosts.
         var commonName = former.Leaf.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
         string[] names = [.. HostsOf(former.Leaf), .. HostsOf(next.Leaf), commonName];
         string[] hosts = [.. names.Where(former.IsFor).Distinct()];
@@ -167,7 +168,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
 
     private string? NewRevocation() => FindRevoked(next) is { } revoked && FindRevoked(former) is null ? revoked : null;
 
-    /// <summary>Waits only briefly. The download continues, and the next look has its answer.</summary>
+    /// <summary>Waits only briefly. The download continues, and the next check uses its result.</summary>
     private static string? FindRevoked(TlsCertificates certificates) =>
         certificates.FindRevoked(RevocationTimeout, RevocationTimeout).GetAwaiter().GetResult();
 

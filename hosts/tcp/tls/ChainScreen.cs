@@ -2,8 +2,9 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Ends a handshake before a chain is built for a certificate that could be expensive. Needs OpenSSL 3.</summary>
 /// <remarks>
-/// OpenSSL and .NET build a chain upwards, with the keys and extensions of a stranger: one made-up certificate can cost seconds, under a
-/// lock that all handshakes need. A screen uses only keys that are already trusted. It accepts nothing; the usual checks follow it.
+/// OpenSSL and .NET build a chain from the leaf up, using attacker-supplied keys and extensions. One crafted certificate can cost seconds,
+/// under a lock that all handshakes need. A screen uses only keys that are already trusted. It can only reject; the usual checks still
+/// follow.
 /// </remarks>
 internal sealed partial class ChainScreen
 {
@@ -53,7 +54,7 @@ internal sealed partial class ChainScreen
         await handshake();
     }
 
-    /// <summary>.NET does not expose its SSL_CTX. But OpenSSL shows each new one to those who have registered for extra data.</summary>
+    /// <summary>.NET does not expose its SSL_CTX. But OpenSSL passes each new context to the registered ex_data callbacks.</summary>
     private static unsafe bool RegisterWithOpenSsl() => OperatingSystem.IsLinux() && NativeLibrary.TryLoad(Ssl, out _)
         && CRYPTO_get_ex_new_index(SslContexts, 0, 0, &OnNewContext, 0, 0) >= 0;
 
@@ -65,7 +66,7 @@ internal sealed partial class ChainScreen
         _ = SSL_CTX_ctrl(context, AddMode, ReleaseIdleBuffers, 0);   // 32 KiB for each connection; .NET has no option for it
     }
 
-    /// <summary>Keeps a session of TLS 1.2 from being resumed, which would pass the screen by. TLS 1.3 gets no tickets instead.</summary>
+    /// <summary>Prevents TLS 1.2 session resumption, which would bypass the screen. For TLS 1.3, no tickets are issued instead.</summary>
     [UnmanagedCallersOnly]
     private static int IsNotResumable(nint connection, int isForwardSecure) => Current.Value is null ? 0 : 1;
 
@@ -83,7 +84,7 @@ internal sealed partial class ChainScreen
         }
         catch (Exception)
         {
-            // It would end the process. The certificate is refused.
+            // An exception escaping into native code would crash the process. Reject the certificate instead.
         }
         finally
         {
@@ -106,7 +107,7 @@ internal sealed partial class ChainScreen
         return key != 0 && EVP_PKEY_parameters_eq(X509_get0_pubkey(model.Handle), key) == 1;
     }
 
-    /// <summary>Checks a stack of certificates, and removes those that no trusted one leads to.</summary>
+    /// <summary>Checks a stack of certificates, and removes those that do not chain to a trusted certificate.</summary>
     private static unsafe bool IsSignedByTrusted(nint stack, X509Certificate2Collection trusted, Action<X500DistinguishedName, bool> refuse)
     {
         var count = OPENSSL_sk_num(stack);

@@ -10,7 +10,7 @@ internal enum FileFault
 {
     /// <summary>A read of the files has not ended.</summary>
     ReadHangs,
-    /// <summary>The files have a fault, but the configuration has other files or settings by now.</summary>
+    /// <summary>The files have a fault, but the configuration has since switched to other files or settings.</summary>
     Superseded,
     /// <summary>A certificate expires, but would outlast a restart.</summary>
     ExpiresSoon,

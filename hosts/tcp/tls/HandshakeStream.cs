@@ -1,7 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The stream below TLS. During the handshake, its operations continue in a step of the admission gate.</summary>
-/// <remarks>A stranger can make a handshake expensive. It must not run on a thread that serves sockets, nor fill the thread pool.</remarks>
+/// <remarks>
+/// An attacker can make a handshake expensive, so it must not run on a thread that serves sockets, nor fill the thread pool.
+/// </remarks>
 /// <param name="pending">The connection.</param>
 /// <param name="transport">The transport of the socket, which this stream then owns; null to use the socket itself.</param>
 internal sealed class HandshakeStream(PendingSocket pending, Transport? transport = null) : NetworkStream(pending.Socket, ownsSocket: true)
@@ -14,7 +16,7 @@ internal sealed class HandshakeStream(PendingSocket pending, Transport? transpor
     private PendingSocket? _pending = pending;
     private int _received;
 
-    /// <summary>Lets all further operations pass.</summary>
+    /// <summary>Lets all further operations bypass the admission gate and the size limit.</summary>
     public void EndHandshake() => _pending = null;
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -52,7 +54,7 @@ internal sealed class HandshakeStream(PendingSocket pending, Transport? transpor
         ThrowIfEnded(hasTurn: await _pending!.TakeTurn());
     }
 
-    /// <summary>A handshake that has ended in the meantime is not computed.</summary>
+    /// <summary>Avoids spending CPU time on a handshake that was dismissed or closed while it waited.</summary>
     private void ThrowIfEnded(bool hasTurn)
     {
         if (!hasTurn || Socket.SafeHandle.IsClosed)

@@ -8,7 +8,9 @@ internal abstract class Reloadable(string source, bool isWatched)
     /// <summary>Why the content of the files is not in use; null if it is.</summary>
     public FileRefusal? Refusal { get; protected set; }
 
-    /// <summary>Whether the value has a problem or a warning, and the configuration has other files or settings for it by now.</summary>
+    /// <summary>
+    /// Whether the value has a problem or a warning, and the configuration has since switched to other files or settings.
+    /// </summary>
     public bool IsSuperseded { get; set; }
 
     /// <summary>The configuration key and the main file, for the log.</summary>
@@ -54,7 +56,7 @@ internal abstract class Reloadable(string source, bool isWatched)
 /// <param name="files">The files with their keys, the main one first. The path of one that is not configured is null.</param>
 /// <param name="isWatched">Whether changes are noticed without a request of an operator.</param>
 /// <param name="read">Reads the value.</param>
-/// <param name="check">Returns why a value must not replace the one in use, which comes first; null if it may.</param>
+/// <param name="check">Given the current and the new value, returns why the new one is rejected; null to accept it.</param>
 internal sealed class Reloadable<T>(
     (string Key, string? Path)[] files, bool isWatched, Func<T> read, Func<T, T, FileRefusal?>? check = null)
     : Reloadable(NameOf(files[0]), isWatched)
@@ -65,7 +67,10 @@ internal sealed class Reloadable<T>(
 
     public T Current => _current;
 
-    /// <summary>Gets the value in use and a sound new one. Returns what to use until others are ready for that, and why; or null.</summary>
+    /// <summary>
+    /// Given the current value and a valid new one, returns an interim value and the reason if peers are not ready for the new one;
+    /// otherwise null.
+    /// </summary>
     public Func<T, T, (T Interim, string? Why)?>? Postpone { get; set; }
 
     /// <summary>Returns why a value must not replace the one in use; null if it may.</summary>
@@ -85,7 +90,7 @@ internal sealed class Reloadable<T>(
         Refusal = refusal;
         if (refusal is null)
         {
-            _inUse = digests;   // only now: a problem can pass without a change, as when a certificate becomes valid
+            _inUse = digests;   // only on success, so that rejected files are retried: a certificate may become valid later
             return true;
         }
         if (refusal != former)
@@ -93,7 +98,7 @@ internal sealed class Reloadable<T>(
         return false;
     }
 
-    /// <summary>Reads the files, and uses their content. Returns why it does not, or only in part; otherwise null.</summary>
+    /// <summary>Reads and applies the files. Returns why they were rejected or only partly applied; otherwise null.</summary>
     private FileRefusal? TryReplace()
     {
         try
@@ -111,7 +116,10 @@ internal sealed class Reloadable<T>(
         }
     }
 
-    /// <summary>Libraries throw many types for odd files. None may end the watch over all files, or the process at a SIGHUP.</summary>
+    /// <summary>
+    /// Wraps the many exception types that libraries throw for malformed files, so that none stops the file watcher or crashes the process
+    /// on SIGHUP.
+    /// </summary>
     private static TResult OrRefuse<TResult>(string name, Func<TResult> get)
     {
         try
@@ -127,8 +135,8 @@ internal sealed class Reloadable<T>(
     private static string NameOf((string Key, string? Path) file) => $"{file.Key}={file.Path}";
 
     /// <summary>
-    /// Returns a digest of the content of a file. Its time is not enough: secrets of Kubernetes are links to folders that are
-    /// replaced. A file that cannot be read has an empty one; the code that reads the value reports the error.
+    /// Returns a digest of a file's contents. The mtime is not enough: Kubernetes secrets are symlinks into directories that get swapped.
+    /// An unreadable file has an empty digest; the code that reads the value reports the error.
     /// </summary>
     private static string DigestOf((string Key, string? Path) file)
     {

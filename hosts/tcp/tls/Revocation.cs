@@ -14,19 +14,20 @@ using Certificate = Org.BouncyCastle.X509.X509Certificate;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Asks authorities whether they have revoked a certificate: by their lists (CRL) and by OCSP, over HTTP.</summary>
+/// <summary>Checks certificate revocation with CRLs and OCSP, over HTTP.</summary>
 /// <remarks>
-/// The check of .NET blocks its thread, downloads from the addresses in the certificates of strangers, and keeps a list until it expires.
+/// .NET's own check is not used because it blocks its thread, downloads from URLs in untrusted certificates, and caches a CRL until it
+/// expires.
 /// </remarks>
 internal static class Revocation
 {
     private const int AnswersMax = 100_000, CrlSign = 6, ParsedBytesMax = 64 << 10;
     private const string NotSigned = "it is not signed by the CA, or the signature relies on MD5 or on RSA below 1024 bits";
 
-    /// <summary>How long an answer of OCSP counts that does not say so itself.</summary>
+    /// <summary>How long an OCSP response without a nextUpdate is valid.</summary>
     private static readonly TimeSpan DefaultValidity = TimeSpan.FromMinutes(15);
 
-    /// <summary>How far an authority's clock may be ahead. An answer from the future would hide all others until its date.</summary>
+    /// <summary>How far a CA's clock may be ahead. A response dated in the future would mask all others until that date.</summary>
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(15);
 
     private static readonly ConcurrentDictionary<(string Url, string Subject), CachedLookup<Answer>> Answers = new();
@@ -39,7 +40,9 @@ internal static class Revocation
     })
     { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = Math.Min(32 << 20, ProcessMemory.Available / 16) };
 
-    /// <summary>Checks the first <paramref name="issued"/> certificates of a chain, and describes a fault as of the first one.</summary>
+    /// <summary>
+    /// Checks the first <paramref name="issued"/> certificates of a chain, and words any fault as a statement about the leaf.
+    /// </summary>
     public static async Task<string?> FindFault(
         X509Certificate2[] chain, int issued, TimeSpan? ageMax, TimeSpan queryTimeout, bool isDoubtEnough, CancellationToken cancel)
     {
@@ -58,11 +61,15 @@ internal static class Revocation
     }
 
     /// <summary>Describes why a certificate is refused, as the end of a sentence; null if it is good.</summary>
-    /// <param name="certificate">A certificate that is trusted otherwise. Strangers must not choose what the server downloads.</param>
+    /// <param name="certificate">An otherwise trusted certificate. Attackers must not choose what the server downloads.</param>
     /// <param name="issuer">The certificate of its authority.</param>
-    /// <param name="ageMax">The age from which the authority is asked again. Null ignores kept answers, as after a start.</param>
-    /// <param name="queryTimeout">The age of a query from which its source counts as silent. So a caller that retries gets through.</param>
-    /// <param name="cancel">Ends the wait with a doubt, since a client can use up its time on purpose. The downloads continue.</param>
+    /// <param name="ageMax">The age at which a cached response is refreshed. Null bypasses the cache, as after a restart.</param>
+    /// <param name="queryTimeout">
+    /// The age at which a pending query counts as unanswered. It runs from the start of the query, so a caller that retries gets through.
+    /// </param>
+    /// <param name="cancel">
+    /// Stops waiting and reports the status as unknown, since a client can run out its time on purpose. The downloads continue.
+    /// </param>
     private static async Task<(string Fault, bool IsRevoked)?> Check(
         X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan? ageMax, TimeSpan queryTimeout, CancellationToken cancel)
     {
@@ -73,7 +80,7 @@ internal static class Revocation
         if (sources.Count == 0)
             return Doubt("it has no HTTP URL for an OCSP responder or for a CRL that covers all revocation reasons");
 
-        // One source is enough, but a slow one may know more.
+        // One source is enough, but wait for all: a slow one may know of a revocation.
         var asked = sources.ConvertAll(source => source.Refresh(ageMax ?? TimeSpan.Zero));
         Task all = Task.WhenAll(asked.Select(it => it.Query.WaitAsync(TimeLeft(it.Age), cancel)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -95,7 +102,7 @@ internal static class Revocation
         static (string, bool) Doubt(string why) => ($"may be revoked: {why}", false);
     }
 
-    /// <summary>Returns the lists and then the responders that a certificate names.</summary>
+    /// <summary>Returns the CRLs and then the OCSP responders that a certificate names.</summary>
     private static List<CachedLookup<Answer>> SourcesOf(
         X509Certificate2 certificate, BigInteger serial, X509Certificate2 issuer, bool keepsAnswers)
     {
@@ -141,7 +148,7 @@ internal static class Revocation
         from name in (point.DistributionPointName?.Name as GeneralNames)?.GetNames() ?? []
         select name;
 
-    /// <summary>Keeps the newest answer: an attacker who can forge HTTP could repeat a signed one from before a revocation.</summary>
+    /// <summary>Keeps the newest answer: an attacker who can forge HTTP could replay a signed one from before a revocation.</summary>
     private static CachedLookup<Answer> Lookup(string url, Func<Task<Answer>> query)
     {
         Answer? newest = null;
@@ -185,7 +192,9 @@ internal static class Revocation
         return new(revoked, list.ThisUpdate, list.NextUpdate ?? throw new FormatException("it has no nextUpdate"), number);
     }
 
-    /// <summary>The authority has also signed its other lists, and they do not name the certificate (RFC 5280, 6.3.3).</summary>
+    /// <summary>
+    /// Checks the CRL's scope: the CA's other CRLs are validly signed too, but would not list this certificate (RFC 5280, 6.3.3).
+    /// </summary>
     private static bool IsCompleteFor(X509Crl list, GeneralName[] points, bool isAuthority)
     {
         var scope = IssuingDistributionPoint.GetInstance(list.GetExtensionValue(X509Extensions.IssuingDistributionPoint)?.GetOctets());
@@ -201,7 +210,7 @@ internal static class Revocation
         return scope.DistributionPoint?.Name is not GeneralNames names || names.GetNames().Intersect(points).Any();
     }
 
-    /// <summary>Parses a list without its entries. The library would need many times their size for them.</summary>
+    /// <summary>Parses a CRL except for its entries, for which BouncyCastle would need many times their size in memory.</summary>
     private static (X509Crl List, ReadOnlyMemory<byte> Content, AsnReader? Entries) Split(Memory<byte> bytes)
     {
         var parts = new AsnReader(WithoutPem(bytes), AsnEncodingRules.BER).ReadSequence();
@@ -223,7 +232,7 @@ internal static class Revocation
         return (new(list), content, entries);
     }
 
-    /// <summary>Returns the binary form of a list. It decodes PEM in place.</summary>
+    /// <summary>Returns a CRL as DER. It decodes PEM in place.</summary>
     private static Memory<byte> WithoutPem(Memory<byte> bytes)
     {
         var isBinary = bytes.Span is [0x30, ..];   // the tag of a sequence
@@ -288,11 +297,11 @@ internal static class Revocation
     private static DateTime ExpiryOf(SingleResp entry)
     {
         if (entry.GetCertStatus() is UnknownStatus)
-            return default;   // "unknown" has expired from the start
+            return default;   // treat "unknown" as already expired
         return entry.NextUpdate ?? entry.ThisUpdate + DefaultValidity;
     }
 
-    /// <summary>Checks a certificate, a list or a response. Each begins with its content, an algorithm and a signature.</summary>
+    /// <summary>Checks a certificate, a CRL or an OCSP response. Each begins with its content, an algorithm and a signature.</summary>
     private static bool IsSigned(Asn1Encodable signed, Certificate signer, ReadOnlyMemory<byte> content = default)
     {
         try

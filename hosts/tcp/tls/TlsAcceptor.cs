@@ -3,7 +3,7 @@ using System.Formats.Asn1;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Runs the TLS handshakes of the secure client port, and reads the clients' identities from their certificates.</summary>
-/// <remarks>The admission gate limits their number and duration. Of the timeout, this class only gives a part to authorities.</remarks>
+/// <remarks>The admission gate limits their number and duration. This class uses the timeout only to bound revocation queries.</remarks>
 /// <exception cref="StartRefusedException">A file cannot be used.</exception>
 internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger log)
 {

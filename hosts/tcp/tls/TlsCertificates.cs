@@ -65,7 +65,9 @@ internal sealed class TlsCertificates
     /// <summary>How the certificates of peers are checked.</summary>
     public X509ChainPolicy Policy { get; }
 
-    /// <summary>When the server's certificate expires, an authority above it, or the last one in the trust store: the earliest.</summary>
+    /// <summary>
+    /// The earliest expiry of the server's certificate, the CAs in its chain, and the longest-lived CA in the trust store.
+    /// </summary>
     public DateTimeOffset Expires => _firstToExpire.NotAfter;
 
     /// <summary>The name and the key of the certificate in the trust store on which the server's own depends; empty if none.</summary>
@@ -90,11 +92,11 @@ internal sealed class TlsCertificates
 
     private bool IsForMembers => TrustKey == PeerOptions.TrustStoreKey;
 
-    /// <summary>Reads the certificates. Later ones are used only if they have no fault that those in use do not have.</summary>
+    /// <summary>Reads the certificates. A reload is applied only if it introduces no new fault.</summary>
     /// <param name="options">The options of the connections.</param>
     /// <param name="prefix">The prefix of their configuration keys.</param>
     /// <param name="memberHosts">
-    /// Null for the client port. For members, it returns the hosts of which the certificate must name one, or null if they are unknown.
+    /// Null for the client port. For members, it returns the hosts that the certificate may match, or null if they are unknown.
     /// </param>
     /// <exception cref="StartRefusedException">A file cannot be used.</exception>
     public static Reloadable<TlsCertificates> Read(TlsOptions options, string prefix, Func<string[]?>? memberHosts = null)
@@ -157,7 +159,9 @@ internal sealed class TlsCertificates
         return needed.Select(Renewal).Prepend(Leaf).MinBy(static certificate => certificate.NotAfter)!;
     }
 
-    /// <summary>Returns the trusted certificate that renews another one with the same key and without a gap, or else that one.</summary>
+    /// <summary>
+    /// Returns the trusted renewal of a certificate (same key, no validity gap), or the certificate itself if there is none.
+    /// </summary>
     private X509Certificate2 Renewal(X509Certificate2 former)
     {
         return Policy.CustomTrustStore.Where(Renews).Prepend(former).MaxBy(static it => it.NotAfter)!;
@@ -227,7 +231,9 @@ internal sealed class TlsCertificates
         return own.Extensions[NetscapeType]?.RawData is [_, _, _, var bits, ..] && (bits & permission) == 0;
     }
 
-    /// <summary>Keeps a member's certificate while another member refuses the next. That one may wait for the new trust store.</summary>
+    /// <summary>
+    /// Keeps the current certificate while another member rejects the new one. That member may not have the new trust store yet.
+    /// </summary>
     public (TlsCertificates, string?)? KeepIfRefused(TlsCertificates next, TlsOptions options, Func<LinkFailure?> tryNext)
     {
         if (next.Chain.SequenceEqual(Chain) || tryNext() is not { } refusal)
@@ -241,21 +247,24 @@ internal sealed class TlsCertificates
         return (interim, why);
     }
 
-    /// <summary>Records that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
+    /// <summary>Records that the trust store has accepted a chain, given leaf first.</summary>
     public void RecordTrusted(X509Certificate2[] chain)
     {
         _lastTrusted = Array.ConvertAll(chain, static it => it.RawDataMemory);
         _distrustsLast = false;
     }
 
-    /// <summary>A trust store for clients must count at once, as it may remove a stolen authority. So a doubt is only reported.</summary>
+    /// <summary>
+    /// A new client trust store must apply immediately, since it may remove a compromised CA. So if it rejects the last accepted client,
+    /// that only causes a warning.
+    /// </summary>
     private void InheritLastTrusted(TlsCertificates former)
     {
         _lastTrusted = former._lastTrusted;
         _distrustsLast = !IsForMembers && LastTrusted is { } last && Distrusts(last);
     }
 
-    /// <summary>Whether the certificate names hosts of other members, and apart from loopback no others.</summary>
+    /// <summary>Whether the certificate names only other members' hosts, ignoring loopback.</summary>
     public bool IsOfOtherMember(TlsOptions options)
     {
         var named = Array.FindAll(HostsOf(Leaf), static host => !HostName.IsLoopback(host));
@@ -268,10 +277,10 @@ internal sealed class TlsCertificates
         Uri.CheckHostName(host) != UriHostNameType.Unknown
         && certificate.MatchesHostname(host, allowCommonName: HostsOf(certificate).Length == 0);
 
-    /// <summary>Whether the trust store has no authority for a certificate, which its intermediate certificates follow.</summary>
+    /// <summary>Whether the trust store has no CA for a chain, given leaf first.</summary>
     public bool Distrusts(X509Certificate2[] certificates) => Verify(certificates).HasFlag(X509ChainStatusFlags.UntrustedRoot);
 
-    /// <summary>Returns the faults of a certificate, which its intermediate certificates follow, for all of some key usages.</summary>
+    /// <summary>Returns the faults of a chain, given leaf first, that must be valid for all the given key usages.</summary>
     public X509ChainStatusFlags Verify(X509Certificate2[] certificates, params string[] usages)
     {
         using var chain = Build(certificates, usages);
@@ -336,7 +345,7 @@ internal sealed class TlsCertificates
         return Describe(Verify(Chain, ServerUsage, ClientUsage) & ~X509ChainStatusFlags.NotTimeValid, Leaf);
     }
 
-    /// <summary>Describes why members with these files would refuse one that starts with others; null if they would not.</summary>
+    /// <summary>Returns why members with these files would reject a member that restarts with the new files; otherwise null.</summary>
     public string? FaultOfSuccessor(TlsOptions now, TlsOptions then, TlsCertificates next, string[] hosts) =>
         new CertificateChange(this, next).FaultAfterRestart(now, then, hosts);
 
@@ -359,7 +368,7 @@ internal sealed class TlsCertificates
             + $"or switch CAs (see {Guide}).";
     }
 
-    /// <summary>Whether the certificates would outlast a restart, so that a warning of their expiry need not hold one up.</summary>
+    /// <summary>Whether the certificates would outlast a restart, so that an expiry warning need not block it.</summary>
     public bool StillWork(DateTimeOffset now) => !HasFault(now) && Expires > now.AddHours(1);
 
     /// <summary>Whether the certificates lock somebody out for another reason than their expiry.</summary>
@@ -443,7 +452,7 @@ internal sealed class TlsCertificates
     /// <summary>Whether those who connect to this port would accept the certificate for a host.</summary>
     public bool IsFor(string host)
     {
-        if (!Names(Leaf, host.Replace('*', 'x')))   // any label stands for a wildcard
+        if (!Names(Leaf, host.Replace('*', 'x')))   // test a wildcard with an arbitrary label
             return false;
         if (IsForMembers || IPAddress.TryParse(host, out _))
             return true;
@@ -451,7 +460,10 @@ internal sealed class TlsCertificates
         return names.Length == 0 || names.Intersect(NamesForClients(host.TrimEnd('.')), StringComparer.OrdinalIgnoreCase).Any();
     }
 
-    /// <summary>Clients with OpenSSL are stricter than members: no final dot, no wildcard such as *.local, and none for a "_".</summary>
+    /// <summary>
+    /// OpenSSL clients are stricter than members: they accept no trailing dot, no wildcard such as *.local, and no wildcard match for a
+    /// label with an underscore.
+    /// </summary>
     private static string[] NamesForClients(string host) => [host, Regex.Replace(host, @"^[^._]+(?=\.[^.]+\.)", "*")];
 
     /// <summary>Returns the names and addresses that a certificate lists as alternative names.</summary>

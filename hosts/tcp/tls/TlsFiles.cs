@@ -102,7 +102,7 @@ internal static partial class TlsFiles
             : Regex.IsMatch(Convert.ToHexString(marks.ReadEncodedValue().Span), "06082B06010505070302|0604551D2500");   // clientAuth, any
     }
 
-    /// <summary>.NET decodes these fields late, where a failure would be blamed on the key or on the other store.</summary>
+    /// <summary>Forces the fields that .NET decodes lazily. A later failure would be blamed on the key or on the other store.</summary>
     private static X509Certificate2Collection Readable(X509Certificate2Collection all, bool isOwn)
     {
         foreach (var certificate in all)
@@ -128,7 +128,7 @@ internal static partial class TlsFiles
         return Convert.FromBase64String(padded);
     }
 
-    /// <summary>Gives a key in PEM to the certificate that it belongs to.</summary>
+    /// <summary>Attaches a PEM private key to its matching certificate.</summary>
     private static X509Certificate2Collection WithKey(X509Certificate2Collection all, string pem, string? password, string key)
     {
         Readable(all, isOwn: true);
@@ -155,7 +155,7 @@ internal static partial class TlsFiles
         : own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
         : $"the certificate has a key of type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
 
-    /// <summary>Looks for the encoded identifiers of algorithms that .NET lacks, since it fails as for a wrong password.</summary>
+    /// <summary>Looks for the OIDs of algorithms that .NET does not support, because it reports them as a wrong password.</summary>
     /// <remarks>In the order of the pattern: RC4, HMAC with the three hashes, the hashes themselves, and scrypt.</remarks>
     private static bool HasOddProtection(byte[] bytes) =>
         Regex.IsMatch(Convert.ToHexString(bytes), "2A864886F70D(010C010[12]|020[8CD])|60864801650304020[456]|2B06010401DA47040B");
@@ -185,10 +185,10 @@ internal static partial class TlsFiles
         }
         catch (IOException) when (bytes.Length - bytes.AsSpan().TrimEnd("\r\n"u8).Length is > 0 and <= LineEndBytesMax)
         {
-            // Java ignores a line end that a tool has appended. The checksum itself can end in such bytes, so they go one by one.
+            // Java ignores a line end that a tool has appended. The checksum itself can end in such bytes, so strip them one at a time.
             return Jks(bytes[..^1], password, key, wantsKey);
         }
-        catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader believes any length
+        catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader trusts length fields
         {
             throw new FormatException($"{key}.password is wrong for this JKS file, "
                 + $"or the file is corrupt or has trailing bytes ({e.GetBaseException().Message})", e);
@@ -199,7 +199,7 @@ internal static partial class TlsFiles
     {
         try
         {
-            // The limits are for files from strangers. Java's own trust store can exceed them.
+            // .NET's default limits are meant for untrusted files. Java's own trust store can exceed them.
             return X509Certificate2.GetCertContentType(bytes) == X509ContentType.Cert
                 ? [X509CertificateLoader.LoadCertificate(bytes)]
                 : X509CertificateLoader.LoadPkcs12Collection(bytes, password, loaderLimits: Pkcs12LoaderLimits.DangerousNoLimits);
@@ -245,7 +245,7 @@ internal static partial class TlsFiles
         return [.. all.Where(static it => it.HasPrivateKey), .. marked];
     }
 
-    /// <summary>As lenient as ZooKeeper: a block need not begin on a new line, and one that is commented out is no block.</summary>
+    /// <summary>As lenient as ZooKeeper: a block need not begin on a new line, and a commented-out block is ignored.</summary>
     [GeneratedRegex("-BEGIN ([A-Z0-9 ]+)-+([^#]*?)-+END ", RegexOptions.IgnoreCase)]
     private static partial Regex PemBlock();
 }

@@ -3,12 +3,12 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A TLS handshake with a client or a member: its options, and the checks of the other side's certificate.</summary>
 /// <param name="options">The options of the port.</param>
 /// <param name="source">The certificates.</param>
-/// <param name="missing">The refusal of a side without a certificate.</param>
+/// <param name="missing">The rejection message for a peer that presents no certificate.</param>
 internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificates> source, string missing = "it presented no certificate")
 {
     private const int SubjectMax = 256;
 
-    /// <summary>The age from which an authority is asked again about revocations: for a new connection, and for an existing one.</summary>
+    /// <summary>The age at which a cached revocation status is refreshed, for a new and for an existing connection.</summary>
     private static readonly TimeSpan AgeForNew = TimeSpan.FromSeconds(5), AgeForExisting = TimeSpan.FromMinutes(1);
 
     private TlsCertificates _certificates = source.Current;
@@ -44,7 +44,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
             CertificateChainPolicy = _certificates.Policy,
             RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accept(certificate, chain),
             // A resumed session lacks the intermediate certificates. But without this option, .NET builds a context of OpenSSL for each
-            // connection. So it is set where the screen keeps sessions from being resumed.
+            // connection. So enable it only where the ChainScreen prevents actual resumption.
             AllowTlsResume = ChainScreen.IsInstalled && options.Clients == ClientCertificates.Need,
         };
     }
@@ -78,12 +78,12 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
 
     /// <summary>Runs the checks that ask other servers. Call it after the TLS handshake, before the connection is used.</summary>
     /// <param name="client">The address that the certificate must name, itself or by its DNS name; null for no such check.</param>
-    /// <param name="timeout">The time for the whole handshake. An authority gets half of it.</param>
+    /// <param name="timeout">The time for the whole handshake. Revocation queries get half of it.</param>
     /// <param name="cancel">Ends the wait.</param>
     /// <exception cref="AuthenticationException">The certificate is refused.</exception>
     public async Task Complete(IPAddress? client, TimeSpan timeout, CancellationToken cancel)
     {
-        if (Certificate is null && options.Clients == ClientCertificates.Need)   // also if .NET has skipped its check for a resumed session
+        if (Certificate is null && options.Clients == ClientCertificates.Need)   // even if .NET has skipped its check for a resumed session
             throw Refuse(missing);
         if (await FindRevoked(AgeForNew, timeout / 2, isDoubtEnough: true, cancel) is { } fault)
             throw Refuse(fault);
@@ -100,7 +100,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     private async Task RecheckUntilClosed(Func<bool> isOpen, Action<string> end)
     {
         await source.Recheck(isOpen, FindNewFault, end);
-        // The collector does not see their native memory, and they are too old by now for its frequent collections.
+        // Dispose explicitly: the GC does not see the certificates' native memory, and by now they are in a rarely collected generation.
         foreach (var certificate in _chain)
             certificate.Dispose();
     }
@@ -134,7 +134,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     private async Task<string?> FindRevoked(TimeSpan ageMax, TimeSpan queryTimeout, bool isDoubtEnough, CancellationToken cancel) =>
         options.CheckRevocation ? About(await Revocation.FindFault(_chain, _issued, ageMax, queryTimeout, isDoubtEnough, cancel)) : null;
 
-    /// <summary>Cuts the subject, since a stranger chooses its length.</summary>
+    /// <summary>Formats a certificate fault. Truncates the subject, because an attacker controls its length.</summary>
     private string? About(string? fault, X500DistinguishedName? subject = null)
     {
         var name = fault is null ? null : (subject ?? Certificate?.SubjectName)?.Name;

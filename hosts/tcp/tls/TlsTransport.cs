@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="senders">The threads that encrypt large sends; null for the thread pool.</param>
 internal abstract class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
 {
-    /// <summary>The bytes whose encryption costs less than handing them to another thread.</summary>
+    /// <summary>The size up to which encrypting inline is cheaper than handing off to another thread.</summary>
     private const int InlineBytesMax = 4 << 10;
 
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(2);
