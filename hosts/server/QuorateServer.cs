@@ -189,9 +189,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         for (var waits = false; ; waits = true)
         {
             var wrongId = await HostConnector.OnOwnThread(() => WrongId.Find(options)).WaitAsync(cancellationToken);
-            if (wrongId is not var (mistake, mayPass))
+            if (wrongId is not var (mistake, mayBeTransient))
                 return;
-            if (!mayPass)
+            if (!mayBeTransient)
                 throw new StartRefusedException(mistake);
             if (!waits)
                 HostLog.Message(log, LogLevel.Error, mistake);

@@ -5,10 +5,10 @@ namespace Quorate.Hosts.Embedded;
 /// With a copy of a member's data directory, the server would take that member's place and leave the original disk outdated.
 /// </remarks>
 /// <param name="Text">What is wrong, and what to do.</param>
-/// <param name="MayPass">
+/// <param name="MayBeTransient">
 /// Whether the error may be transient, because the server's own line has a DNS name that may soon resolve to this machine.
 /// </param>
-internal sealed record WrongId(string Text, bool MayPass)
+internal sealed record WrongId(string Text, bool MayBeTransient)
 {
     /// <summary>Looks up the hosts of the server lines; null if they fit the id. It can wait for a name server.</summary>
     public static WrongId? Find(ServerOptions options)
@@ -34,6 +34,6 @@ internal sealed record WrongId(string Text, bool MayPass)
             $"This server has id {id}, but this machine is {other.Host} (server.{other.Id}), not {own} (server.{id}). "
             + $"{wait}{PeerFaults.SwappedIds} If it should be member {other.Id}, "
             + $"write {other.Id} to the myid file in {options.DataDir} and restart it. Otherwise correct those lines.",
-            MayPass: isName);
+            MayBeTransient: isName);
     }
 }

@@ -61,8 +61,8 @@ internal sealed class ServerOptionsBuilder
     public ServerOptions Build()
     {
         var dataDir = DataDir ?? DefaultDataDir;
-        CheckLasts("dataDir", dataDir);   // first, because the service's private temporary directory hides the operator's myid
-        CheckLasts("dataLogDir", DataLogDir);
+        CheckPersistent("dataDir", dataDir);   // first, because the service's private temporary directory hides the operator's myid
+        CheckPersistent("dataLogDir", DataLogDir);
         Ensemble.Resolve(dataDir, DataLogDir ?? dataDir, AddNote);
         var settings = BuildSettings();
         var limits = BuildLimits();
@@ -117,7 +117,7 @@ internal sealed class ServerOptionsBuilder
 
     private int TickMilliseconds => TickTime ?? (File is null ? 2000 : 3000);
 
-    private void CheckLasts(string key, string? folder)
+    private void CheckPersistent(string key, string? folder)
     {
         if (folder is not null && Package.Check(key, folder) is { } warning)
             AddNote(LogLevel.Warning, warning);

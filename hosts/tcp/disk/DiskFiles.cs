@@ -152,7 +152,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             finally
             {
                 if (file.Kind is DiskFileKind.Journal or DiskFileKind.Snapshot && handle is { IsClosed: false })
-                    DeletedBeside(file).Add(handle);
+                    DeletedOnDeviceOf(file).Add(handle);
                 else
                     handle?.Dispose();
             }
@@ -292,7 +292,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     {
         if (Folders?.FindLost() is { } problem)
             throw DiskErrors.WrongPlace(problem);
-        DeletedBeside(file).CloseAll();   // the file may need the space of deleted ones
+        DeletedOnDeviceOf(file).CloseAll();   // the file may need the space of deleted ones
         if (file.Kind == DiskFileKind.Journal)
             ReleaseReserved();
         if (file.IsSetAside)
@@ -310,7 +310,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     /// <summary>
     /// Returns the deletion queue for a file's device. It is per device, so that the journal never waits for the snapshot disk.
     /// </summary>
-    private DeletedFiles DeletedBeside(DiskFile file)
+    private DeletedFiles DeletedOnDeviceOf(DiskFile file)
     {
         var device = FileStatus.Of(FolderOf(file.ToOriginal()))?.Identity.Device ?? 0;
         return _deletedByDevice.GetOrAdd(device, static _ => new());

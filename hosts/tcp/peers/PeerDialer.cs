@@ -3,8 +3,8 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Connects to a member, and again whenever the link has ended.</summary>
 /// <param name="slot">The slot of the member.</param>
 /// <param name="services">The services that all links share.</param>
-/// <param name="timeout">How long to wait for the member to connect first.</param>
-internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan timeout)
+/// <param name="dialDelay">How long to wait for the member to connect first.</param>
+internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan dialDelay)
 {
     private static readonly TimeSpan FirstRetry = TimeSpan.FromMilliseconds(50);
 
@@ -28,8 +28,8 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
             while (!stop.IsCancellationRequested)
             {
                 await slot.LinkEnded.WaitAsync(stop);
-                if (timeout > TimeSpan.Zero)
-                    await Task.Delay(timeout, stop);
+                if (dialDelay > TimeSpan.Zero)
+                    await Task.Delay(dialDelay, stop);
                 if (!slot.LinkEnded.IsCompleted)
                     continue;
                 if (slot.Addresses is not { Length: > 0 } addresses)

@@ -58,19 +58,19 @@ internal sealed class PeerSlot(ServerId id)
     public Task LinkEnded => _link?.Ended ?? Task.CompletedTask;
 
     /// <summary>Establishes a new link, after the previous one has ended.</summary>
-    /// <param name="run">The id of the peer's process.</param>
+    /// <param name="processId">The id of the peer's process.</param>
     /// <param name="connect">Creates the link; called if nothing prevents it.</param>
     /// <param name="isAtAddress">Finds out whether a process listens at the member's address.</param>
     /// <returns>The link, or the fault that prevents it.</returns>
     public async Task<(PeerSocket? Link, PeerFault Fault)> Link(
-        ulong run, Func<Task<PeerSocket>> connect, Func<ulong, Task<bool>>? isAtAddress = null)
+        ulong processId, Func<Task<PeerSocket>> connect, Func<ulong, Task<bool>>? isAtAddress = null)
     {
         await _gate.WaitAsync();
         try
         {
             if (_link is { Ended.IsCompleted: false } current)
             {
-                if (await KeepsLink(current, run, isAtAddress))
+                if (await KeepsLink(current, processId, isAtAddress))
                     return (null, PeerFault.AlreadyLinked);
                 current.Abort("a newer connection replaced it");
                 await current.Ended;
