@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>A command of quorate that runs until the test ends it.</summary>
+/// <summary>A long-running quorate command in a child process.</summary>
 internal sealed class CommandProcess : IDisposable
 {
     private readonly StringBuilder _output = new();

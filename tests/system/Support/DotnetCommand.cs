@@ -32,7 +32,7 @@ internal static class DotnetCommand
     }
 
     /// <summary>
-    /// Creates the command for a program without the environment of the current build, and without background processes that remain.
+    /// Creates start info that drops the current MSBuild environment, and leaves no build servers running.
     /// </summary>
     public static ProcessStartInfo Of(string folder, string program, params string[] arguments)
     {
@@ -43,11 +43,11 @@ internal static class DotnetCommand
             ("DOTNET_ROOT", Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory())), ("DOTNET_NOLOGO", "1"),
             ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"), ("MSBUILDDISABLENODEREUSE", "1")])
             command.Environment[name] = value;
-        command.Environment.TryAdd("UseSharedCompilation", "false");   // .ci/run has a compiler process, and ends it
+        command.Environment.TryAdd("UseSharedCompilation", "false");   // .ci/run manages its own compiler server
         return command;
     }
 }
 
-/// <summary>For tests that build or pack projects. They run one after another, beside all other tests.</summary>
+/// <summary>For tests that build or pack projects. They run one at a time, in parallel with all other tests.</summary>
 [CollectionDefinition("builds")]
 public static class BuildingTests;

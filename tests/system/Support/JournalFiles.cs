@@ -4,8 +4,8 @@ namespace Quorate.Tests.Support;
 internal static class JournalFiles
 {
     /// <summary>
-    /// Waits until a new server needs no further file. It may create its first segment after it has begun to listen, and stops if a test
-    /// has taken its folder away by then.
+    /// Waits until a new server has created its first journal segment. That can happen after it starts listening, and the server
+    /// stops if a test has removed its data directory by then.
     /// </summary>
     public static async Task Created(string folder)
     {

@@ -3,14 +3,14 @@ using System.Net;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>The command quorate of this repository, built with the tests. It can run in a network namespace.</summary>
+/// <summary>A quorate server process, built with the tests. It can run in a network namespace.</summary>
 internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
-    /// <summary>The native build that NATIVE_QUORATE names, or else <see cref="CommandFile"/>, which compiles at each start.</summary>
+    /// <summary>The native build in NATIVE_QUORATE, or else <see cref="CommandFile"/>, which is JIT-compiled on each start.</summary>
     public static string DefaultProgram => Environment.GetEnvironmentVariable("NATIVE_QUORATE") ?? CommandFile();
 
-    /// <summary>The words that start <see cref="DefaultProgram"/>.</summary>
+    /// <summary>The command line that starts <see cref="DefaultProgram"/>.</summary>
     public static string[] Words => Tools.CommandLine(DefaultProgram);
 
     /// <summary><see cref="Words"/>, quoted for a shell.</summary>
@@ -28,7 +28,7 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
         }
     }
 
-    /// <summary>Runs another command to its end. Returns its exit code and its output.</summary>
+    /// <summary>Runs a quorate command to completion. Returns its exit code, standard output and standard error.</summary>
     public static async Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments)
     {
         using var process = Process.Start(Tools.StartOf(DefaultProgram, arguments))!;

@@ -12,7 +12,7 @@ internal static class ReservedPorts
     /// <summary>The range is below the ephemeral ports, which the system gives to connections.</summary>
     private const int First = 20_000, Blocks = 120, BlockLength = 100;
 
-    /// <summary>With this many blocks, a program uses its own again, and leaves the rest to other programs.</summary>
+    /// <summary>After reserving this many blocks, a program reuses its own and leaves the rest to other programs.</summary>
     private const int OwnBlocksMax = 50;
 
     private static readonly Lock Gate = new();

@@ -49,7 +49,7 @@ internal static class Script
 
         void Keep(object sender, DataReceivedEventArgs line)
         {
-            // Null is the end of one stream, and can come between two lines of the other.
+            // Null marks the end of stdout or stderr, and must not add a blank line to the other stream's output.
             if (line.Data is null)
                 return;
             lock (output)

@@ -58,7 +58,7 @@ internal abstract class ServerProcess : IAsyncDisposable
     public void Configure(string key, string value) => File.WriteAllLines(
         Config, [.. File.ReadAllLines(Config).Where(line => !line.StartsWith(key + "=", StringComparison.Ordinal)), $"{key}={value}"]);
 
-    /// <summary>Whether the next start is that of the real ZooKeeper.</summary>
+    /// <summary>Whether the next start launches Apache ZooKeeper.</summary>
     public virtual bool IsZooKeeper => false;
 
     /// <summary>The id of the running process.</summary>
@@ -131,7 +131,7 @@ internal abstract class ServerProcess : IAsyncDisposable
 
     public void Signal(int signal) => Signals.Send(_process!.Id, signal);
 
-    /// <summary>Ends the process at once, as with kill -9.</summary>
+    /// <summary>Kills the process, as with kill -9.</summary>
     public async Task Kill()
     {
         if (_process is not { } process)
@@ -156,7 +156,7 @@ internal abstract class ServerProcess : IAsyncDisposable
         return await Ended(cancel);
     }
 
-    /// <summary>Waits until the process has ended by itself. Returns the exit code.</summary>
+    /// <summary>Waits for the process to exit. Returns the exit code.</summary>
     public async Task<int> Ended(CancellationToken cancel)
     {
         var process = _process!;

@@ -18,8 +18,8 @@ internal static class ServerSettings
     };
 
     /// <summary>
-    /// The same settings with long session timeouts, for nearly all tests. A slow machine must not end sessions or connections in tests
-    /// with other topics.
+    /// The same settings with long session timeouts, for nearly all tests. On a slow machine, session expiry and disconnects must not
+    /// break tests of other features.
     /// </summary>
     public static IReadOnlyDictionary<string, string> LongSessions { get; } = new Dictionary<string, string>(Recording)
     {

@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>Recipes that end with one session. A connection would continue in the next, and hide how a recipe meets that end.</summary>
+/// <summary>
+/// Recipes bound to one session. A <c>QuorateConnection</c> would open a new session, hiding how they handle session loss.
+/// </summary>
 internal static class SessionShortcuts
 {
     public static DistributedReadWriteLock ReadWriteLock(this QuorateSession session, string path, LeaseOptions? options = null) =>

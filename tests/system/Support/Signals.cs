@@ -7,7 +7,9 @@ internal static class Signals
 {
     public const int Kill = 9, Terminate = 15, Continue = 18, Stop = 19;
 
-    /// <summary>The longest wait for a stop. A process that waits for a hanging disk may stop only when the disk continues.</summary>
+    /// <summary>
+    /// How long to wait for SIGSTOP to take effect. A process blocked on a hung disk may not stop until the disk resumes.
+    /// </summary>
     private static readonly TimeSpan StopWait = TimeSpan.FromSeconds(10);
 
     /// <summary>Sends a signal. After <see cref="Stop"/>, waits until no thread of the process can run.</summary>
@@ -29,7 +31,7 @@ internal static class Signals
             return Directory.GetDirectories($"/proc/{process}/task").Select(static thread => File.ReadAllText($"{thread}/stat"))
                 .Any(static stat => stat[stat.LastIndexOf(')') + 2] is 'R' or 'S');
         }
-        catch (IOException)   // a thread has ended, or the process
+        catch (IOException)   // a thread or the whole process has exited
         {
             return Directory.Exists($"/proc/{process}");
         }

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>Foreign programs that tests need. A test without its programs is skipped, or fails if CI=true.</summary>
+/// <summary>Third-party programs that tests need. If one is missing, the test is skipped, or fails if CI=true.</summary>
 internal static class Tools
 {
     public const string JarFolder = "/usr/share/java";
@@ -143,7 +143,7 @@ internal static class Tools
     public static void NeedZooKeeper39() =>
         Need(Java is not null && Directory.Exists(ZooKeeper39Folder), "a JRE and ZooKeeper 3.9.4 (run bench/compare/zookeeper-classpath)");
 
-    /// <summary>Skips the test without a JDK, or without the folder of a package that bench/applications/package knows by a name.</summary>
+    /// <summary>Skips the test without a JDK, or if bench/applications/package has not installed the named package.</summary>
     public static void NeedPackage(string folder, string name)
     {
         NeedJava();
@@ -226,7 +226,7 @@ internal static class Tools
         Need(Candidates("xfs_io", "/usr/sbin/xfs_io").Any(), "xfsprogs");
     }
 
-    /// <summary>Returns the path of a program that .ci/tools installs, unless it is on the PATH.</summary>
+    /// <summary>Returns the path of a program installed by .ci/tools, falling back to the PATH.</summary>
     public static string NeedFromCondaForge(string program)
     {
         var path = Candidates(Path.Combine(Path.GetDirectoryName(ZooKeeper39Folder)!, "tools", "bin", program), program).FirstOrDefault();
@@ -234,7 +234,7 @@ internal static class Tools
         return path!;
     }
 
-    /// <summary>Returns the path of a command dotnet that has only the runtime of .NET 11.</summary>
+    /// <summary>Returns the path of a dotnet host that has only the .NET 11 runtime.</summary>
     public static string NeedDotnet11()
     {
         var path = Path.Combine(InCache("dotnet-11.0.0"), "dotnet");
@@ -244,7 +244,7 @@ internal static class Tools
 
     private static void Need(bool present, string package)
     {
-        // Elsewhere a program of the same name can be another one, as LibreSSL's openssl on macOS, or WSL's bash on Windows.
+        // On other systems the same name can be a different program, such as LibreSSL's openssl on macOS or WSL's bash on Windows.
         Assert.SkipUnless(OperatingSystem.IsLinux(), $"needs Linux with {package}");
         if (Environment.GetEnvironmentVariable("CI") == "true")
             Assert.True(present, $"not installed, but required with CI=true: {package}");

@@ -22,7 +22,7 @@ internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> setti
         {
             string[] java = [Tools.Java!, "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
             var command = space is null ? new ProcessStartInfo(java[0], java[1..]) : new("ip", ["netns", "exec", space, .. java]);
-            // The keys of containers and of Java are system properties without a prefix, so a zoo.cfg cannot set them.
+            // znode.container.* and java.* are system properties without the "zookeeper." prefix, so zoo.cfg cannot set them.
             foreach (var (key, value) in settings)
                 if (key.StartsWith("znode.container.", StringComparison.Ordinal) || key.StartsWith("java.", StringComparison.Ordinal))
                     command.ArgumentList.Add($"-D{key}={value}");

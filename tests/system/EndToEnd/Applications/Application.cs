@@ -8,11 +8,11 @@ namespace Quorate.Tests.EndToEnd.Applications;
 /// <param name="nodes">The number of nodes that can lead. They are numbered from 0.</param>
 internal abstract class Application(int nodes) : IAsyncDisposable
 {
-    /// <summary>The processes live for minutes, so their start costs more than their work.</summary>
+    /// <summary>The JVMs run for only minutes, so these options favor a fast start over throughput.</summary>
     public static readonly string[] JavaOptions =
         ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true"];
 
-    /// <summary>What Spark's and Flink's own scripts open.</summary>
+    /// <summary>The JDK packages that Spark's and Flink's launch scripts open for reflection.</summary>
     protected static readonly string[] OpenModules =
     [
         .. "java.lang java.lang.invoke java.io java.net java.nio java.util java.util.concurrent java.util.concurrent.atomic sun.nio.ch"
@@ -25,7 +25,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
 
     private readonly ConcurrentDictionary<string, Process> _processes = new();
 
-    /// <summary>The znode by which the nodes elect.</summary>
+    /// <summary>The znode that the nodes use for leader election.</summary>
     public abstract string LeaderPath { get; }
 
     /// <summary>Whether the nodes continue their sessions after a lost connection.</summary>
@@ -49,7 +49,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
     /// <summary>Checks that nothing that was acknowledged is lost. Returns a summary.</summary>
     public abstract Task<string> Verify();
 
-    /// <summary>Kills the leader, takes a step, waits until another node leads, and starts the former leader again.</summary>
+    /// <summary>Kills the leader, runs a callback, waits for a new leader, and restarts the old one.</summary>
     public virtual async Task FailOver(Func<Task> meanwhile)
     {
         int? former = null;
@@ -121,7 +121,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
         return null;
     }
 
-    /// <summary>Starts a process whose output is appended to the log of its name.</summary>
+    /// <summary>Starts a process, and appends its output to NAME.log.</summary>
     protected void Run(string name, string[] command, params (string Name, string Value)[] variables)
     {
         var start = new ProcessStartInfo("sh", ["-c", $"exec \"$@\" < /dev/null >> {name}.log 2>&1", "sh", .. command])
@@ -137,7 +137,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
     protected string[] Java(string jars, params string[] arguments) =>
         [Tools.Java!, .. JavaOptions, $"-Djava.io.tmpdir={Folder.Path}", "-cp", $"{Folder["classes"]}:{jars}", .. arguments];
 
-    /// <summary>Compiles a program of the folder programs.</summary>
+    /// <summary>Compiles a Java program from the <c>programs</c> directory.</summary>
     protected async Task Compile(string program, string jars)
     {
         var source = Path.Combine(AppContext.BaseDirectory, "EndToEnd", "Applications", "programs", $"{program}.java");

@@ -1,7 +1,7 @@
 namespace Quorate.Tests.EndToEnd.Applications;
 
 /// <summary>
-/// The systems for which people run ZooKeeper, through a move to Quorate and back. The whole course of each takes minutes, so only
+/// Migrates real ZooKeeper applications to Quorate and back. The full sequence of steps (a course) takes minutes, so only
 /// <c>bench/applications/run</c> starts it.
 /// </summary>
 [Slow]

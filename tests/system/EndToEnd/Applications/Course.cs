@@ -28,7 +28,7 @@ internal sealed partial class Course : IAsyncDisposable
             ("minSessionTimeout", timeout), ("maxSessionTimeout", timeout));
     }
 
-    /// <summary>The addresses for clients, with commas. They are the same for both servers.</summary>
+    /// <summary>The connection string, which is the same for ZooKeeper and Quorate.</summary>
     public string Hosts => string.Join(',', _trio.Members.Select(static member => member.Endpoint));
 
     /// <summary>Starts ZooKeeper, and the applications on it.</summary>
@@ -55,7 +55,7 @@ internal sealed partial class Course : IAsyncDisposable
 
     public Task KillBothLeaders() => FailOver("killed both leaders", RestartLeader);
 
-    /// <summary>Checks that <c>quorate history</c> knows the present leader of each application, and at least this many in all.</summary>
+    /// <summary>Checks that <c>quorate history</c> lists at least this many leaders per application, ending with the current one.</summary>
     public async Task ReadHistory(int leaders)
     {
         var folder = (await _trio.Leader(_cancel)).Data;
@@ -81,7 +81,7 @@ internal sealed partial class Course : IAsyncDisposable
         await Work("moved back to ZooKeeper");
     }
 
-    /// <summary>Checks that the applications have all that they have acknowledged.</summary>
+    /// <summary>Checks that the applications have lost no acknowledged data.</summary>
     public async Task Verify()
     {
         foreach (var application in _applications)
@@ -110,7 +110,7 @@ internal sealed partial class Course : IAsyncDisposable
         await Work(step);
     }
 
-    /// <summary>Takes a step after which each session must be connected again.</summary>
+    /// <summary>Runs a step, and waits until all existing sessions have reconnected.</summary>
     private async Task KeepingSessions(string step, Func<Task> take)
     {
         HashSet<string> sessions = [];
@@ -130,7 +130,7 @@ internal sealed partial class Course : IAsyncDisposable
         return [.. SessionId().Matches(string.Concat(lists)).Select(static session => session.Value)];
     }
 
-    /// <summary>Starts the members with other data. Quorate needs these on one member, ZooKeeper on all.</summary>
+    /// <summary>Starts the members from migrated data. Quorate needs the data on one member, ZooKeeper on all.</summary>
     private Task StartWith(string data, bool isQuorate)
     {
         foreach (var (index, member) in _trio.Members.Cast<Member>().Index())
@@ -161,7 +161,7 @@ internal sealed partial class Course : IAsyncDisposable
         return output;
     }
 
-    /// <summary>bench/applications/run shows the lines with this beginning.</summary>
+    /// <summary>Logs progress, with the prefix that bench/applications/run filters for.</summary>
     private void Say(string text) =>
         TestContext.Current.TestOutputHelper?.WriteLine($"course {_elapsed.Elapsed.TotalSeconds,4:0} s  {text}");
 

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>The command finds a course by the name of its method, and would pass if it found none.</summary>
+/// <summary>bench/applications/run selects tests by method name, and would pass silently if a name matched nothing.</summary>
 public sealed class CourseListTests
 {
     private const string Prefix = "Course_of_";

@@ -50,7 +50,7 @@ internal sealed class Flink(string hosts) : Application(nodes: 2)
     protected override void Launch(int node) => RunFlink(
         NameOf(node), node, "org.apache.flink.runtime.entrypoint.StandaloneSessionClusterEntrypoint", "--configDir", Folder[NameOf(node)]);
 
-    /// <summary>Reads the address that the leader has published, because a JobManager that stands by answers as if it led.</summary>
+    /// <summary>Reads the leader's published address, because a standby JobManager answers as if it were the leader.</summary>
     protected override async Task<int?> Leader()
     {
         await using var client = await QuorateSession.ConnectAsync(hosts, Cancel);
@@ -59,7 +59,7 @@ internal sealed class Flink(string hosts) : Application(nodes: 2)
         return await FirstNode(node => Task.FromResult(address.Contains($":{_firstPort + node}", StringComparison.Ordinal)));
     }
 
-    /// <summary>Waits until the checkpoint that was last completed or restored has at least a number. Returns its number.</summary>
+    /// <summary>Waits until the latest completed or restored checkpoint has at least the given id. Returns its id.</summary>
     private async Task<long> Checkpoint(string kind, long least)
     {
         long number = 0;
@@ -68,7 +68,7 @@ internal sealed class Flink(string hosts) : Application(nodes: 2)
         return number;
     }
 
-    /// <summary>Starts a class of Flink. The package lacks the scripts, which would derive the sizes of the memory.</summary>
+    /// <summary>Runs a Flink main class. Memory sizes are explicit, because the package lacks the scripts that compute them.</summary>
     private void RunFlink(string name, int node, params string[] arguments)
     {
         Directory.CreateDirectory(Folder[name]);

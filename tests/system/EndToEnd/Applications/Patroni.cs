@@ -5,7 +5,7 @@ namespace Quorate.Tests.EndToEnd.Applications;
 /// <summary>Two PostgreSQL servers under Patroni, with synchronous replication. The primary leads.</summary>
 internal sealed class Patroni(string hosts) : Store(nodes: 2)
 {
-    /// <summary>PostgreSQL then stops without a checkpoint, as in a crash, but frees its shared memory.</summary>
+    /// <summary>SIGQUIT: PostgreSQL stops without a checkpoint, as in a crash, but frees its shared memory.</summary>
     private const int Quit = 3;
 
     /// <summary>PostgreSQL refuses to run as root.</summary>
@@ -59,7 +59,7 @@ internal sealed class Patroni(string hosts) : Store(nodes: 2)
           parameters: { unix_socket_directories: "", shared_buffers: 16MB }
         """)], ("HOME", Folder.Path));
 
-    /// <summary>Kills Patroni and its PostgreSQL, as when their machine fails. PostgreSQL is no child of Patroni.</summary>
+    /// <summary>Kills Patroni and PostgreSQL, as if their machine had failed. PostgreSQL is not a child process of Patroni.</summary>
     protected override async Task Kill(int node)
     {
         await base.Kill(node);

@@ -14,7 +14,7 @@ internal sealed class Solr(string hosts, int nodes) : Store(nodes)
 
     public override string LeaderPath => "/solr/overseer_elect/election";
 
-    /// <summary>Returns a class path of folders in Solr's package, and of those with ZooKeeper's client and the logger.</summary>
+    /// <summary>Returns a class path with the given directories of the Solr package, the ZooKeeper client and the logger.</summary>
     public static string Jars(params string[] folders) => string.Join(
         ':', from folder in folders.Concat(["server/solr-webapp/webapp/WEB-INF/lib", "server/lib/ext"]) select $"{Home}/{folder}/*");
 

@@ -7,13 +7,13 @@ internal sealed class Spark(string hosts) : Application(nodes: 2)
 {
     private static readonly string Home = Path.Combine(Tools.SparkPackage, "pyspark"), Jars = Path.Combine(Home, "jars", "*");
 
-    // The masters, their pages, and the page of the worker.
+    // Ports for the two masters, their web UIs, and the worker's web UI.
     private readonly int _firstPort = ServerProcess.FreePorts(5);
     private string? _application;
 
     public override string LeaderPath => "/spark/leader_election";
 
-    /// <summary>The master that leads ends itself whenever it loses its connection.</summary>
+    /// <summary>The active master exits whenever it loses its connection.</summary>
     public override bool KeepsSessions => false;
 
     public override async Task Start()
@@ -51,7 +51,7 @@ internal sealed class Spark(string hosts) : Application(nodes: 2)
         "org.apache.spark.deploy.master.Master", "--host", "127.0.0.1", "--port", $"{_firstPort + node}", "--webui-port",
         $"{_firstPort + 2 + node}");
 
-    /// <summary>Also starts a master again that has ended itself, as its supervisor would.</summary>
+    /// <summary>Returns the active master. First restarts any master that has exited, as a supervisor would.</summary>
     protected override Task<int?> Leader()
     {
         foreach (var node in Started.Where(node => HasEnded(NameOf(node))))

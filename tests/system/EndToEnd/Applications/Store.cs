@@ -47,7 +47,7 @@ internal abstract class Store(int nodes) : Application(nodes)
         await base.DisposeAsync();
     }
 
-    /// <summary>Starts the nodes, and creates the place for the records.</summary>
+    /// <summary>Starts the nodes, and creates the table, topic or collection for the records.</summary>
     protected abstract Task Create();
 
     /// <summary>Waits until all nodes are healthy.</summary>

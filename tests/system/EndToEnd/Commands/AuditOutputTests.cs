@@ -26,7 +26,7 @@ public sealed class AuditOutputTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>In JSON a line also has the values of its message as fields.</summary>
+    /// <summary>A JSON log line repeats the message's arguments as separate fields.</summary>
     [Fact(Timeout = 300_000)]
     public async Task Text_of_clients_is_escaped_in_all_fields_of_the_log()
     {
@@ -41,7 +41,7 @@ public sealed class AuditOutputTests : IDisposable
         });
     }
 
-    /// <summary>The server is killed while its log is blocked within the lines of a multi, and again when it has written all.</summary>
+    /// <summary>The server is killed once while blocked partway through logging a multi, and again after it has caught up.</summary>
     [Fact(Timeout = 300_000)]
     public async Task After_a_kill_the_audit_log_continues_at_its_next_line()
     {
@@ -57,7 +57,7 @@ public sealed class AuditOutputTests : IDisposable
             while (lines.Count < 100)
                 lines.Add((await log.ReadLineAsync(cancel))!);
             blocked = log;
-            // With lines in its queue, the thread of the log sleeps only while the pipe is full.
+            // While lines are queued, the log thread sleeps only if the pipe is full.
             var threads = $"/proc/{await File.ReadAllTextAsync(_folder["data/quorate.pid"], cancel)}/task";
             await Script.Run(new("sh", ["-c", $"until grep -qsF '(log) S' {threads}/*/stat; do sleep 0.01; done"]), cancel);
         }, async () => lines.AddRange((await blocked.ReadToEndAsync(cancel)).Split('\n')));
@@ -89,7 +89,7 @@ public sealed class AuditOutputTests : IDisposable
             for (var i = 0; i < multis; i++)
                 await WriteOften(client);
 
-            // The first lines make room for that of a last write. A count that is too high cannot end the reading early.
+            // Drain some lines so that a final marker write fits. Reading up to the marker also exposes an overstated drop count.
             var lines = new List<string>();
             while (lines.Count < 1000)
                 lines.Add((await log.ReadLineAsync(cancel))!);
@@ -125,7 +125,7 @@ public sealed class AuditOutputTests : IDisposable
             && output.Contains("audit-log-stalled", StringComparison.Ordinal);
     }
 
-    /// <summary>The file of the log has room for some more bytes, until the test empties it.</summary>
+    /// <summary>The log file starts just below the file size limit. The test truncates it after it has filled up.</summary>
     [Theory(Timeout = 300_000)]
     [InlineData(1), InlineData(200_000), InlineData(201_500)]
     public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing(int room)
@@ -173,7 +173,7 @@ public sealed class AuditOutputTests : IDisposable
         Assert.Contains(
             $"is missing up to {Operations + 2} lines", Assert.Single(lines, static line => line.Contains("log is missing")));
 
-        // Only the line of /n is new at each start.
+        // Each start adds only one audit line, for the create of /n.
         Task Stop() => Script.Run(new("sh", ["-c", $"kill $(cat {_folder["data/quorate.pid"]}); flock {_folder["data"]} true"]), cancel);
     }
 
@@ -213,7 +213,7 @@ public sealed class AuditOutputTests : IDisposable
         Assert.Equal(0, server.ExitCode);
     }
 
-    /// <summary>Without a hold, the server makes these 60 MB faster than the test reads them, and has 8 MB for them.</summary>
+    /// <summary>Without backpressure, the server would log these 60 MB faster than the test reads, and overflow its 8 MB queue.</summary>
     [Fact(Timeout = 300_000)]
     public async Task Writes_wait_for_a_slow_reader_so_that_no_line_is_lost()
     {
@@ -236,9 +236,9 @@ public sealed class AuditOutputTests : IDisposable
     }
 
     /// <summary>Starts a server with an audit log, creates /n, and gives the test a client and the standard error of the server.</summary>
-    /// <param name="prefix">What the shell reads before the command.</param>
+    /// <param name="prefix">Shell code that precedes the command.</param>
     /// <param name="test">The test.</param>
-    /// <param name="killed">What follows the kill of the server.</param>
+    /// <param name="killed">Runs after the server has been killed.</param>
     private async Task Audit(string prefix, Func<RawClient, StreamReader, Task> test, Func<Task>? killed = null)
     {
         var port = ServerProcess.FreePort();

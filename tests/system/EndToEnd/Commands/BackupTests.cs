@@ -87,7 +87,7 @@ public sealed class BackupTests
             Directory.Delete(lost.Data, recursive: true);
         }
 
-        // It names the missing members. It neither serves clients nor makes a backup that may lack acknowledged writes.
+        // The survivor logs the missing members. It neither serves clients nor makes a backup that may lack acknowledged writes.
         await trio.Until(
             () => survivor.Output.Contains("A majority is missing: member 3 of 1 2 3 is not connected to 1, 2.", StringComparison.Ordinal),
             "the survivor says who is missing", cancel);
@@ -181,7 +181,7 @@ public sealed class BackupTests
         Assert.Contains("cannot be read", await Command(1, "restore", folder["missing"], "--to", folder["new"]), StringComparison.Ordinal);
         Assert.False(Directory.Exists(folder["new"]));
 
-        // The data of a single stopped server are complete.
+        // A stopped standalone server has all committed data, so the restore does not need --unconfirmed.
         await Command(0, "snapshot", server.Data, "--to", folder["stopped"]);
         var output = await Command(0, "restore", folder["stopped"], "--to", folder["new"], "--no-wait");
         Assert.Contains("wait for the longest session timeout", output, StringComparison.Ordinal);

@@ -2,7 +2,7 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>What quorate chaos does whatever the speed of the machine. Its verdicts need real time, so tests/sweeps checks them.</summary>
+/// <summary>The timing-independent behavior of quorate chaos. Its verdicts depend on real time, so tests/sweeps checks them.</summary>
 [Slow]
 public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
 {

@@ -59,7 +59,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         try
         {
             var first = new byte[1];
-            for (var received = 0; received == 0;)   // on a busy machine, the command gives up an attempt
+            for (var received = 0; received == 0;)   // on a busy machine, a connection attempt can time out
             {
                 using var accepted = await listener.AcceptSocketAsync(cancel);
                 received = await accepted.ReceiveAsync(first.AsMemory(), cancel);

@@ -96,7 +96,7 @@ public sealed class CompletionTests : IAsyncLifetime
         Assert.Equal("/app/config", completed.Trim());
     }
 
-    // After the Tab key, Ctrl-A goes to the start of the line. There printf is typed, which writes the arguments.
+    // Types Tab to complete, then Ctrl-A to prepend a printf that records the resulting arguments.
     private static string Completing(string beginning) => $"quorate get {beginning}\t\u0001printf '%s\\n' >>words ";
 
     private async Task Type(string shell, string[] lines)

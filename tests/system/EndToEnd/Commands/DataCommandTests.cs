@@ -188,7 +188,7 @@ public sealed class DataCommandTests : IAsyncLifetime
         Assert.Equal((0, "three"), await Run(cancel, "get", "/a/b"));
     }
 
-    /// <summary>In its line mode, a terminal cuts a long paste.</summary>
+    /// <summary>In canonical mode, a terminal truncates long pasted lines.</summary>
     [Fact(Timeout = 300_000)]
     public async Task The_shell_ends_the_line_mode_before_it_connects()
     {
@@ -222,7 +222,7 @@ public sealed class DataCommandTests : IAsyncLifetime
         using var kill = cancel.Register(() => terminal.Kill(entireProcessTree: true));
         await terminal.StandardInput.WriteAsync($"create /cut {new string('x', 5000)}\nquit\n");
         var shown = await terminal.StandardOutput.ReadToEndAsync(cancel);
-        // A very busy machine can deliver the line after the start, and then it is whole.
+        // On a very busy machine the line can arrive after the shell has started, and is then not truncated.
         if (await Run(cancel, "get", "/cut") is (0, var data))
             Assert.Equal(5000, data.Length);
         else

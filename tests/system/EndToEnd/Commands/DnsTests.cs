@@ -349,7 +349,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         try
         {
             using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{front}") };
-            // A single round could have the right share by chance, if HAProxy learns of an instance in its middle.
+            // One round could show the right share by chance, if HAProxy discovers an instance partway through it.
             await Until(async () => await CanaryGetsATenth(http) && await CanaryGetsATenth(http));
         }
         finally
@@ -398,7 +398,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         {
             await Becomes("10.0.0.7", "orders.service.quorate", "A");
             await client.ConnectAsync(IPAddress.Loopback, _port, TestContext.Current.CancellationToken);
-            await Becomes("10.0.0.7", "orders.service.quorate", "A", "+tcp");   // it has accepted the other connection before
+            await Becomes("10.0.0.7", "orders.service.quorate", "A", "+tcp");   // proves that the first connection was accepted
             first.Signal(15);
             await first.Exit(Cancel);
         }
@@ -445,7 +445,7 @@ public sealed partial class DnsTests : IAsyncLifetime
             await Task.Delay(200, Cancel);
     }
 
-    /// <summary>Returns the data of the answers, sorted; without answers the status; and nothing if no server is there.</summary>
+    /// <summary>Returns the sorted answer data, the status if there are no answers, or "" if the server is unreachable.</summary>
     private async Task<string> Dig(params string[] question)
     {
         var (_, output) = await Script.Run(

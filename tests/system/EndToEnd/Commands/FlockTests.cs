@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>quorate lock beside flock(1): apart from the lock, a program behaves the same under both.</summary>
+/// <summary>Compares quorate lock with flock(1): apart from the lock, a program behaves the same under both.</summary>
 [Slow]
 public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 {
@@ -16,7 +16,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 
         """;
 
-    /// <summary>Situations, with their script and a part of what it prints.</summary>
+    /// <summary>The cases in which both behave the same, each with a script and part of its expected output.</summary>
     private static readonly Dictionary<string, (string Script, string Prints)> Same = new()
     {
         ["an exit code"] = ("$LOCK sh -c 'exit 42'; echo $?", "42"),
@@ -89,7 +89,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
             """, "6"),
     };
 
-    /// <summary>The exceptions, with what flock and quorate print.</summary>
+    /// <summary>The cases in which flock and quorate differ, with the expected output of each.</summary>
     private static readonly Dictionary<string, (string Script, string Flock, string Quorate)> Different = new()
     {
         ["descendants end with the program"] =

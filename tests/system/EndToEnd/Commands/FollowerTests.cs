@@ -4,7 +4,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>quorate import --follow and --dry-run on recorded files of ZooKeeper, beside programs that have its ports.</summary>
+/// <summary>quorate import --follow and --dry-run on recorded ZooKeeper files, while other listeners hold ZooKeeper's ports.</summary>
 [Slow]
 public sealed class FollowerTests : IAsyncDisposable
 {

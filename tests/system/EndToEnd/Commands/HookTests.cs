@@ -2,7 +2,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>What the steps of the chart and the compose file must leave alone. The stories of tests/kubernetes show their use.</summary>
+/// <summary>The hooks of the Helm chart and the Compose file must not destroy data. tests/kubernetes covers their normal use.</summary>
 [Slow]
 public sealed class HookTests
 {

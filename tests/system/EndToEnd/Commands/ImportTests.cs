@@ -4,7 +4,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The command quorate import: with a folder of the real server, and with folders that it must refuse.</summary>
+/// <summary>quorate import, with data directories of the real ZooKeeper and with directories that it must reject.</summary>
 [Slow]
 public sealed class ImportTests
 {
@@ -152,7 +152,7 @@ public sealed class ImportTests
         Assert.Equal(1, code);
         Assert.Contains("still running on", errors, StringComparison.Ordinal);
 
-        // The folder has another name, and the configuration has been moved: only its open files tell.
+        // With a symlinked directory and a renamed config file, only ZooKeeper's open files show that it uses this directory.
         session.Ask(OpCode.Create, static writer => Create(writer, "/a", 0));
         File.Move(theirs["zoo.cfg"], theirs["old.cfg"]);
         var link = theirs["link"];

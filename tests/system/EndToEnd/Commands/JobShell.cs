@@ -5,7 +5,7 @@ namespace Quorate.Tests.EndToEnd.Commands;
 /// <summary>A server, and scripts of bash in which <c>$LOCK</c> runs a program under a lock.</summary>
 public sealed class JobShell : IAsyncLifetime
 {
-    /// <summary>A program and its script wait for each other at the pipes <c>up</c> and <c>go</c>.</summary>
+    /// <summary>Shell helpers. A program and its test script synchronize through the FIFOs <c>up</c> and <c>go</c>.</summary>
     private const string Prelude = """
         exec 2>&1
         mkfifo -m 666 up go
@@ -20,7 +20,7 @@ public sealed class JobShell : IAsyncLifetime
 
     private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
 
-    /// <summary>The line that hides the cgroups from the rest of a script. Other users than root have none in most places.</summary>
+    /// <summary>A script line that hides cgroups from <c>$LOCK</c>. Empty for non-root users, who usually cannot create cgroups.</summary>
     public static string WithoutCgroup => Environment.IsPrivilegedProcess
         ? "program bare 'mount -t tmpfs none /sys/fs/cgroup && exec \"$@\"'; LOCK=\"unshare --mount sh bare $LOCK\"\n"
         : "";

@@ -4,7 +4,7 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.EndToEnd.Commands;
 
 /// <summary>
-/// The commands quorate lock and quorate elect: of two copies of a program one runs at a time, whichever process is stopped or killed.
+/// quorate lock and quorate elect run only one copy of a program at a time, whichever process is stopped or killed.
 /// </summary>
 [Slow]
 public sealed class JobTests : IAsyncLifetime
@@ -181,7 +181,7 @@ public sealed class JobTests : IAsyncLifetime
         await NextWrites(token, cancel);   // the first one runs again
     }
 
-    /// <summary>SIGTERM comes before the end of the lease. So a program that obeys at once ends while the lease is valid.</summary>
+    /// <summary>SIGTERM is sent before the lease expires, so a program that exits immediately does so under a valid lease.</summary>
     [Fact(Timeout = 300_000)]
     public async Task A_program_that_ends_at_once_on_SIGTERM_runs_again()
     {
@@ -210,7 +210,9 @@ public sealed class JobTests : IAsyncLifetime
         await NextWrites(token, cancel);
     }
 
-    /// <summary>Starts a job without a terminal. At one, a killed guard can make Linux hang up the group of a stopped holder.</summary>
+    /// <summary>
+    /// Starts a job without a terminal. With one, killing the guard can make Linux send SIGHUP to a stopped holder's group.
+    /// </summary>
     private CommandProcess Start(string command, string? server = null, string program = Program) => new(Tools.StartOf(
         "setsid", Tools.CommandLine(
             QuorateProcess.CommandFile(),

@@ -1,7 +1,7 @@
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>quorate lock ends all descendants of its program, and the session after them.</summary>
-/// <remarks>The sessions last 60 s, so a lock that is free earlier has not expired.</remarks>
+/// <summary>quorate lock terminates all descendants of its program before it closes the session.</summary>
+/// <remarks>The session timeout is 60 s, so a lock that becomes free sooner was released, and did not expire.</remarks>
 [Slow]
 public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
 {
@@ -62,7 +62,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """));
     }
 
-    /// <summary>quorate adopts the orphans of an older child. When it has reaped two later ones, it has seen the bystander.</summary>
+    /// <summary>
+    /// quorate adopts orphans of a child that was started before the exec. Once it has reaped two later orphans, it must have seen the
+    /// unrelated process.
+    /// </summary>
     [Fact]
     public async Task An_orphan_from_outside_the_tree_is_reaped_or_outlives_a_killed_guard() =>
         Assert.Equal("137 ended runs", await shell.Run("""
@@ -83,7 +86,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """, options: "--kill-after 0.1"));
     }
 
-    /// <summary>The limit falls once the program runs. It does not bind root. The pool would end idle threads at once.</summary>
+    /// <summary>
+    /// The process limit is lowered after the program starts. Root is exempt, so the job runs as another user. The thread pool is set to
+    /// retire idle threads immediately.
+    /// </summary>
     [Theory]
     [InlineData("kill -USR1 $holder; wait $holder; echo $?", "7")]
     [InlineData("kill -STOP $holder; kill -KILL $guard $holder; wait 2>/dev/null; until_ended $p; echo ended", "ended")]
@@ -139,7 +145,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         kill -KILL $waiter; until_ended $guard; $QUORATE ls $JOB | wc -l; echo >go; wait
         """));
 
-    /// <summary>Root without CAP_KILL cannot signal a process of another user, as a user cannot signal what sudo has started.</summary>
+    /// <summary>Root without CAP_KILL cannot signal another user's process, like a user whose program runs under sudo.</summary>
     [Fact]
     public async Task A_tree_that_survives_is_reported_and_keeps_the_session_open()
     {
@@ -167,7 +173,9 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("1\n137\nremoved", output);
     }
 
-    /// <summary>A test cannot give controllers to cgroup v2. So a plain folder has the limits, and the real list of processes.</summary>
+    /// <summary>
+    /// A test cannot enable cgroup v2 controllers, so a plain directory fakes the limits and links to the real cgroup.procs.
+    /// </summary>
     [Fact]
     public async Task No_cgroup_hides_a_limit_of_memory_or_processors_from_the_program()
     {
@@ -185,7 +193,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("1\n0\n0", output);
     }
 
-    /// <summary>A plain folder has the limit, and a link in it leads to a real cgroup.</summary>
+    /// <summary>A plain directory fakes the memory limit, and contains a symlink to a real cgroup.</summary>
     [Fact]
     public async Task Under_a_limit_a_process_of_another_user_enters_the_cgroup_to_be_killed()
     {
@@ -221,8 +229,8 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """));
     }
 
-    /// <summary>The program notes each signal. Those to the group reach it by themselves, unless it has left the group.</summary>
-    /// <remarks>The pauses outlast the times of <c>SignalCopies</c> within which the guard would take a signal for a copy.</remarks>
+    /// <summary>The program records each signal. Signals to the process group reach it directly, unless it has left the group.</summary>
+    /// <remarks>The sleeps outlast the <c>SignalCopies</c> windows in which the guard treats a signal as a duplicate.</remarks>
     [Theory]
     [InlineData("")]
     [InlineData("setsid")]
@@ -238,7 +246,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         touch end; wait $holder; code=$?; echo $(<got) $code
         """));
 
-    /// <summary>SIGUSR1 shows that the guard is past the start, and SIGCONT that it has sent what it sends to the rest.</summary>
+    /// <summary>SIGUSR1 shows that the guard has finished starting. SIGCONT shows that it has signalled the remaining processes.</summary>
     [Theory]
     [InlineData("$LOCK")]
     [InlineData("$QUORATE register s http://127.0.0.1:1 --kill-after 60 --")]
@@ -270,21 +278,21 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """, options: "--tls-ca open/ca"));
     }
 
-    /// <summary>quorate survives SIGPIPE. Without the companion, each later signal to the group would arrive twice.</summary>
+    /// <summary>quorate survives SIGPIPE. If its job-signals companion process died, later group signals would arrive twice.</summary>
     [Fact]
     public async Task The_companion_outlives_a_signal_to_the_group_that_is_not_passed_on() => Assert.Equal("runs", await shell.Run("""
         set -m; $LOCK sh -c 'trap "" PIPE; trap "echo >up" USR1; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
         companion=$(pgrep -g $! -x job-signals); kill -PIPE -- -$!; kill -USR1 $!; read <up; state $companion; kill $!; wait
         """));
 
-    /// <summary>As if quorate had not noticed its own copy yet. xargs exits with 125 only if a signal has killed its command.</summary>
+    /// <summary>Simulates a group signal that quorate has not seen yet. xargs exits with 125 only if a signal killed its command.</summary>
     [Fact]
     public async Task Quorate_dies_of_a_signal_to_the_group_that_ends_the_program_first() => Assert.Equal("125", await shell.Run("""
         set -m; xargs $LOCK sh -c 'echo $$ >up; exec sleep 600' </dev/null 2>/dev/null & set +m; read program <up
         kill $(pgrep -g $! -x job-signals) $program; wait $!; echo $?
         """));
 
-    /// <summary>The program is in a cgroup below that one, so the signal has to be passed on.</summary>
+    /// <summary>The program runs in a child cgroup of quorate's, so the signal has to be forwarded.</summary>
     [Fact]
     public async Task A_signal_to_all_processes_in_the_cgroup_of_quorate_reaches_the_program()
     {

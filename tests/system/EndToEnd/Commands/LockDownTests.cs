@@ -91,7 +91,7 @@ public sealed partial class LockDownTests : IAsyncLifetime
         ]);
         await using var billing = As(Billing);
         await using var tree = await billing.OpenTreeCacheAsync("/billing", cancellationToken: Cancel);
-        await tree.ReadSnapshotsAsync(Cancel).FirstAsync(static snapshot => snapshot.Count == 4, Cancel);   // two parents and its own
+        await tree.ReadSnapshotsAsync(Cancel).FirstAsync(static snapshot => snapshot.Count == 4, Cancel);   // two parents and the job's
         await AssertProtected("/billing");
         job.Signal(Signals.Terminate);
         await job.Exit(Cancel);

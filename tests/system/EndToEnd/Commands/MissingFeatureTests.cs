@@ -3,11 +3,13 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>Commands on a system that lacks a call, as a sandbox or a shared file system does.</summary>
+/// <summary>Commands on a system where a system call is unavailable, as in a sandbox or on a network file system.</summary>
 [Slow]
 public sealed class MissingFeatureTests : IDisposable
 {
-    /// <summary>.NET looks the function up in libc itself, so the library cannot replace it, and installs a seccomp filter.</summary>
+    /// <summary>
+    /// Returns C code that fails a system call with seccomp. LD_PRELOAD cannot override it, as .NET binds directly to libc.
+    /// </summary>
     private static string Failing(string call, string error) => $$"""
         #include <errno.h>
         #include <linux/filter.h>

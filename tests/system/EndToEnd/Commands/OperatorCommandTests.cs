@@ -76,7 +76,7 @@ public sealed class OperatorCommandTests
         await trio.Until(async () => (await List(trio.Members[1])).Length == 2, "member 2 knows of the removal", cancel);
         Assert.Equal(0, (await Run(trio.Members[1], "members", "add", $"server.3={third};{trio.Members[2].Port}")).Code);
         await IsHealthy(trio, trio.Members[2]);
-        Assert.Equal(1, (await Run(trio.Members[0], "members", "replace", "3")).Code);     // it has its data
+        Assert.Equal(1, (await Run(trio.Members[0], "members", "replace", "3")).Code);     // it still has its data
     }
 
     [Fact(Timeout = 640_000)]
@@ -323,7 +323,7 @@ public sealed class OperatorCommandTests
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
         using var other = new Certificates("CN=other");
-        // A certificate that expires soon is a problem of its own, which hides those of the configuration.
+        // A certificate that expires soon would be reported as a problem, and would hide the configuration problems.
         var own = Certificates.SelfSignedPem(days: 365, "CN=member");
         var renewed = folder.Write("renewed", own);
         await using var trio = Trio.OfQuorate(("sslQuorum", "true"), ("ssl.quorum.hostnameVerification", "false"),
@@ -448,7 +448,7 @@ public sealed class OperatorCommandTests
 
         private int _acknowledged;
 
-        /// <summary>What was wrong with the last write; empty if every write was acknowledged.</summary>
+        /// <summary>The error code of the failed write; empty if every write was acknowledged.</summary>
         public string Fault { get; private set; } = "";
 
         public async Task Write(CancellationToken stop)

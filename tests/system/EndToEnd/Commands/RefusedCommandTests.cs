@@ -78,7 +78,9 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
     }
 
-    /// <summary>Long paths make the first transaction short, so that only the second exceeds the limit of the server.</summary>
+    /// <summary>
+    /// Long paths leave few operations in the first transaction, so only the second exceeds the server's operation limit.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task A_delete_that_stops_halfway_says_how_many_znodes_it_has_deleted()
     {

@@ -91,7 +91,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         await Listed("endpoint");
         await Until(() => command.Output.Contains("started", StringComparison.Ordinal));
         command.Signal(Signals.Kill);
-        await command.Exit(TestContext.Current.CancellationToken);   // also until the guard and the program have closed the output
+        await command.Exit(TestContext.Current.CancellationToken);   // also waits for guard and program to close the output
         Assert.Contains("stopping", command.Output, StringComparison.Ordinal);
         await _client.SyncAsync(Cancel);
         Assert.Null(await Entry());
@@ -113,7 +113,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         Assert.Contains("listed 0", output, StringComparison.Ordinal);
     }
 
-    /// <summary>A script starts its background commands so, and Node.js takes SIGINT all the same.</summary>
+    /// <summary>Shell scripts start background commands with SIGINT ignored, but Node.js handles it anyway.</summary>
     [Fact]
     public async Task A_signal_to_the_group_reaches_the_program_also_if_the_caller_ignores_it() => Assert.Equal("7", await shell.Run($$"""
         set -m; env --ignore-signal=INT $QUORATE register {{_service}} http://127.0.0.1:{{_port}} -- \

@@ -4,7 +4,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>A running ensemble of the real ZooKeeper is taken over, and given back.</summary>
+/// <summary>Takes over a running ZooKeeper cluster, and then rolls back to ZooKeeper.</summary>
 [Slow]
 public class RoundTripTests
 {
@@ -50,7 +50,7 @@ public class RoundTripTests
         await Prints(trio, behind, "Following");
         await Prints(trio, newest, "Following");
 
-        // The end of a ZooKeeper server is no reason to take over, and a minority that has taken over does not serve.
+        // Killing ZooKeeper does not trigger a takeover, and a minority that has taken over does not serve clients.
         await first.Kill();
         await trio.Leader(Cancel, second, third);
         await trio.Serves(second, Cancel);

@@ -4,7 +4,7 @@ namespace Quorate.Tests.EndToEnd.Commands;
 [Slow]
 public sealed class StopTests(JobShell shell) : IClassFixture<JobShell>
 {
-    /// <summary>A shell cannot tell the two apart. Perl writes the process id to a file, and later prints how the process ended.</summary>
+    /// <summary>A shell cannot tell death by SIGTERM from exit code 143, so Perl runs the command and prints its wait status.</summary>
     private const string Prelude = """
         watched() {
             perl -e '$p = fork or exec @ARGV; `echo $p >pid`; wait; print $? & 127 ? "signal " . ($? & 127) : "exit " . ($? >> 8)' "$@"

@@ -41,7 +41,7 @@ public sealed class AnomalyTests
         Check(rule, [Created, Changed], read, read with { Value = 99 }, Changed);
     }
 
-    /// <summary>Otherwise the reduction of a history could end with a part that shows no violation.</summary>
+    /// <summary>Otherwise minimizing a failing history could produce an excerpt that contains no real violation.</summary>
     [Fact]
     public void Each_part_of_a_linearizable_history_is_a_valid_excerpt() =>
         Gen.Select(Gen.Enum<AccessKind>(), Gen.Int[0, 4], Gen.Int[0, 4], Gen.Bool).Array[0, 30].Sample(steps =>
@@ -110,7 +110,7 @@ public sealed class AnomalyTests
         Check(rule, [first, At(2, 3, first)], read, read with { Events = wrong }, first);
     }
 
-    /// <summary>Checks both histories. The report must consist of the witnesses and the wrong observation.</summary>
+    /// <summary>Checks the correct and the wrong history. The anomaly must list exactly the witnesses and the wrong observation.</summary>
     private static void Check(string rule, Observation[] history, Observation right, Observation wrong, params Observation[] witnesses)
     {
         Assert.Empty(Anomaly.FindAll([.. history, right]));

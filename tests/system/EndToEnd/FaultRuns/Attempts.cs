@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>Work with servers that may be unavailable.</summary>
+/// <summary>Retry helpers for operations on servers that may be unavailable.</summary>
 internal static class Attempts
 {
     /// <summary>The timeout of all waits. It is much longer than a slow machine needs, and only ends a run that hangs.</summary>
@@ -34,7 +34,7 @@ internal static class Attempts
                 Assert.Fail($"Timed out waiting until {what}: {problem.Message}");
     }
 
-    /// <summary>Ends the attempt unless a condition is true.</summary>
+    /// <summary>Fails the current attempt with a retryable error unless the condition is true.</summary>
     public static void Require(bool condition, string otherwise)
     {
         if (!condition)

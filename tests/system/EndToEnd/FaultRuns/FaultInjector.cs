@@ -222,7 +222,7 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
         }
     }, cancel);
 
-    /// <summary>Kills a member. It may have ended by itself only because of errors of its disk.</summary>
+    /// <summary>Kills a member. Fails the test if it has already exited for any reason other than injected disk errors.</summary>
     private Task End(FaultyMember member, bool hasDiskErrors = false)
     {
         if (member.ExitCode is { } code)

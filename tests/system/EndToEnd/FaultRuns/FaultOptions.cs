@@ -9,7 +9,7 @@ internal sealed record FaultOptions
 
     public TimeSpan Duration { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The path of a program, "zookeeper", or null for the command of this repository.</summary>
+    /// <summary>The server executable, "zookeeper", or null for this repository's build.</summary>
     public string? Server { get; init; }
 
     /// <summary>The faults, or null for those that this machine permits.</summary>

@@ -13,7 +13,7 @@ public sealed class FaultTests
         Directory.Delete(options.Output, recursive: true);
     }
 
-    /// <summary>Runs the command <c>run</c> of this directory, which passes its working directory and its arguments, a line each.</summary>
+    /// <summary>The entry point for the <c>run</c> script, which passes its working directory and arguments, one per line.</summary>
     [Fact(Explicit = true)]
     public Task Command()
     {

@@ -55,7 +55,7 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
         await Recover(cancel);
     }
 
-    /// <summary>Starts the members that the test has ended, and waits until each member opens and closes a session.</summary>
+    /// <summary>Starts any stopped members, and waits until a session can be opened and closed on each member.</summary>
     public async Task Recover(CancellationToken cancel)
     {
         foreach (var member in Members)

@@ -10,7 +10,7 @@ internal sealed class FaultyMember(int index, ServerProcess server, string addre
     private readonly TextWriter _log = TextWriter.Synchronized(new StreamWriter($"{output}/member-{index + 1}.log") { AutoFlush = true });
     private Process? _process;
 
-    /// <summary>The number of the member in its links, from 0.</summary>
+    /// <summary>The member's zero-based index in the network links.</summary>
     public int Index => index;
 
     public int Id => index + 1;
@@ -23,7 +23,7 @@ internal sealed class FaultyMember(int index, ServerProcess server, string addre
     /// <summary>The device, or null if this machine does not permit it.</summary>
     public FaultyDisk? Disk { get; set; }
 
-    /// <summary>The exit code, if the process has ended by itself.</summary>
+    /// <summary>The exit code, if the process has exited on its own.</summary>
     public int? ExitCode => _process is { HasExited: true } ? _process.ExitCode : null;
 
     /// <summary>Starts the process if the test has ended it, or has not started it yet.</summary>

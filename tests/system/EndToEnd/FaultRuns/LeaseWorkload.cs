@@ -22,7 +22,7 @@ internal sealed class LeaseWorkload(RecordedHistory history)
 
     private static string Result(string path) => $"{path}-result";
 
-    /// <summary>Keeps a lease until some writes have succeeded. So a holder that is cut off keeps it to its last moment.</summary>
+    /// <summary>Holds a lease until some writes succeed, so that a partitioned holder keeps it until it expires.</summary>
     private async Task Hold(string name, string path, Lease lease, int writes, CancellationToken cancel)
     {
         var (since, until) = (history.Now, (TimeSpan?)null);

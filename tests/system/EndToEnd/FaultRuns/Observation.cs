@@ -68,7 +68,7 @@ internal sealed record Tenure(string Path, long Token) : Observation
     protected override string Text => $"hold {Path} with token {Token:x}";
 }
 
-/// <summary>An acknowledged write in the transaction of a lease, to a znode that all holders of the path share.</summary>
+/// <summary>An acknowledged write, guarded by a lease, to a znode that all holders of that lock or election write.</summary>
 internal sealed record GuardedWrite(string Path, long Token, int Version) : Observation
 {
     protected override string Text => $"write as holder of {Path} with token {Token:x}: version {Version}";

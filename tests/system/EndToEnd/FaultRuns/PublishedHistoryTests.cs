@@ -6,7 +6,7 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The search for a linearization on histories that were recorded and judged elsewhere: the test data of Porcupine.</summary>
+/// <summary>Tests the linearizability checker against Porcupine's published histories and verdicts.</summary>
 public sealed class PublishedHistoryTests
 {
     private const int StepsMax = 2_000_000;
@@ -70,7 +70,7 @@ public sealed class PublishedHistoryTests
     /// <summary>An operation. Its type is "ok", "fail", or "invoke" if the outcome is unknown.</summary>
     private sealed record Command(string Type, string Verb, string Key, string Expected, string Value);
 
-    /// <summary>A text that can be read, replaced, appended to, and replaced if it is the expected text.</summary>
+    /// <summary>A string register with read, write, append and compare-and-set.</summary>
     private readonly record struct Cell(string Text, ulong Fingerprint) : ISequentialModel<Cell, Command>
     {
         public bool TryStep(Command operation, out Cell next)

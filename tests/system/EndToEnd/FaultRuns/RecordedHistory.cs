@@ -14,7 +14,7 @@ internal sealed class RecordedHistory(Action<string> print)
 
     public IEnumerable<Observation> Observations => _observations;
 
-    /// <summary>Records an observation. By default it returns now.</summary>
+    /// <summary>Records an observation. Its return time defaults to now.</summary>
     public void Add(string client, TimeSpan call, Observation observation, TimeSpan? returned = null) =>
         _observations.Enqueue(observation with { Client = client, Call = call, Return = returned ?? Now });
 

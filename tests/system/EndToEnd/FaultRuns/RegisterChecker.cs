@@ -20,7 +20,7 @@ internal static class RegisterChecker
         }
     }
 
-    /// <summary>Returns whether an order explains the operations, or null if the search gave up.</summary>
+    /// <summary>Returns whether the operations are linearizable, or null if the search hit its step limit.</summary>
     public static bool? IsLinearizable(IEnumerable<Access> accesses, bool isExcerpt)
     {
         var candidates = accesses.Select(access =>

@@ -14,7 +14,7 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
     /// <summary>The number of registers so far.</summary>
     public int Count => Volatile.Read(ref _spent) / Budget + 1;
 
-    /// <summary>Reads the current register, and mostly writes it afterwards.</summary>
+    /// <summary>Reads the current register, and usually writes it afterwards.</summary>
     public async Task Step(string name, QuorateSession client, CancellationToken cancel)
     {
         var read = await Read(name, client, Count, Random.Shared.Next(2) == 0 ? AccessKind.Read : AccessKind.LocalRead, cancel);

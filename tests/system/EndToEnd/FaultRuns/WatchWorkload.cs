@@ -33,7 +33,7 @@ internal sealed class WatchWorkload(FaultyEnsemble ensemble, RecordedHistory his
                 if (isPersistent || client.Notifications.Count > 0 || Random.Shared.Next(3) > 0)
                     continue;
                 client = await client.MoveTo(ensemble.AnyServer, cancel);
-                await client.Sync(Path, cancel).Ok();   // RawClient does not tell the new member what it has seen
+                await client.Sync(Path, cancel).Ok();   // RawClient does not send its last seen zxid when it reconnects
                 var watches = new JuteBytes().Long(reply.Zxid).Int(1).Text(Path).Int(0).Int(0);
                 await client.Call((int)OpCode.SetWatches, watches, cancel, SetWatchesXid).Ok();
             }

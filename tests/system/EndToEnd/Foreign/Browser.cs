@@ -17,7 +17,7 @@ internal sealed partial class Browser : IAsyncDisposable
     /// <summary>Opens a page.</summary>
     /// <param name="address">The address of the page.</param>
     /// <param name="profile">A folder for the browser's own files.</param>
-    /// <param name="cancel">Ends the start.</param>
+    /// <param name="cancel">Cancels the launch.</param>
     public static async Task<Browser> Open(string address, string profile, CancellationToken cancel)
     {
         var start = new ProcessStartInfo(
@@ -63,7 +63,7 @@ internal sealed partial class Browser : IAsyncDisposable
 
     /// <summary>Presses a key.</summary>
     /// <param name="key">The name of the key: Tab, Enter or Space.</param>
-    /// <param name="cancel">Ends the wait.</param>
+    /// <param name="cancel">Cancels the wait.</param>
     public async Task Press(string key, CancellationToken cancel)
     {
         var (code, text) = key switch

@@ -30,14 +30,14 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     {
         _browser = await play.Open(Cancel);
         await Idle();
-        // In slow motion a story does not get to its next sentence between a look at the button and the click on it.
+        // Slow motion keeps a story from advancing between locating a button and clicking it.
         await Evaluate("document.querySelector('#speed').value = '0.1'");
         await Prepare(Laptop);
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>The phone is also dark, Chinese and without motion, and its registry has five members.</summary>
+    /// <summary>The phone cases also use dark mode, Chinese, reduced motion and a five-member registry.</summary>
     [Theory]
     [InlineData(Laptop, false)]
     [InlineData(Phone, true)]
@@ -170,7 +170,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
             await Use("#language");
     }
 
-    /// <summary>Checks that the window has the user's brightness, and shows each machine's badge, not covered and in its color.</summary>
+    /// <summary>Checks that a screenshot has the preferred color scheme, and that each machine's badge is visible in its color.</summary>
     private async Task CheckScreenshot(string name, bool isDark)
     {
         await Evaluate("(document.querySelector('#play').click(), scrollTo(0, 0))");

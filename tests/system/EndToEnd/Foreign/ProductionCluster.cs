@@ -6,7 +6,9 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 /// <summary>A closed cluster of three members with a peer secret and mutual TLS for clients. The first test of a class starts it.</summary>
 public sealed class ProductionCluster : IAsyncDisposable
 {
-    /// <summary>One hour, in milliseconds. A script gives up before its client's first ping, which would end a stall and hide it.</summary>
+    /// <summary>
+    /// One hour, in milliseconds, so that a stalled script times out before a client ping can unblock it and hide the stall.
+    /// </summary>
     public const string SessionTimeout = "3600000";
 
     private readonly Dictionary<ServerProcess, int> _securePorts = [];

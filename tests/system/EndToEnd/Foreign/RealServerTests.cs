@@ -7,7 +7,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>Quorate reads folders that the real server has written, and the real server reads folders that these tests create.</summary>
+/// <summary>Quorate imports data directories that ZooKeeper wrote, and ZooKeeper reads those that these tests generate.</summary>
 [Slow]
 public sealed class RealServerTests : IDisposable
 {
@@ -81,7 +81,7 @@ public sealed class RealServerTests : IDisposable
         Assert.Equal(session.Tree().Order(StringComparer.Ordinal), ImportedTreeText.Lines(import.Tree!).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Waits until all snapshots are complete: the server writes them in the background, and none grows any more.</summary>
+    /// <summary>Waits until the snapshot files, which ZooKeeper writes in the background, have stopped growing.</summary>
     private void AwaitSnapshots()
     {
         var (before, now) = (-1L, Written());

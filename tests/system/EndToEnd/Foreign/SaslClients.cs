@@ -138,7 +138,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
         Assert.Contains("has no key for the principal zookeeper/elsewhere@", refusal.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>kazoo's tests start ZooKeeper with the command java. Here this command starts Quorate with the same files.</summary>
+    /// <summary>kazoo's tests start ZooKeeper by running <c>java</c>. A shim of that name starts Quorate with the same files.</summary>
     [Fact]
     public async Task The_tests_of_kazoo_itself()
     {

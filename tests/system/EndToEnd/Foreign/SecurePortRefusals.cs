@@ -20,7 +20,7 @@ public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<T
             "--ssl.keyStore.location", authority[file], "--ssl.keyStore.password", password, "--ssl.trustStore.location",
             authority["authority.pem"]);
         Assert.Equal(1, code);
-        // There are warnings before it: the password is on the command line, and every user can read the files.
+        // Warnings precede the error, because the password is on the command line and the files are world-readable.
         var lines = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.All(lines[..^1], static warning => Assert.Contains("  warning  ", warning, StringComparison.Ordinal));
         var line = lines[^1];

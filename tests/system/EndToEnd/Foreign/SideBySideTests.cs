@@ -19,7 +19,7 @@ public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, Undisturb
         Compare(real, ours);
     }
 
-    /// <summary>Any difference in this test is an error of the test itself.</summary>
+    /// <summary>A control: any difference here is a bug in the test harness.</summary>
     [Fact]
     public async Task ZooKeeper_answers_like_another_ZooKeeper()
     {

@@ -5,7 +5,7 @@ internal sealed record Step(int Client, Request Request)
 {
     public const int CloseSession = -11;
 
-    /// <summary>Drops the connection and reattaches the session. This is not an operation.</summary>
+    /// <summary>A pseudo opcode that drops the connection and resumes the session on a new one.</summary>
     public const int Reattach = int.MinValue;
 
     public override string ToString() => $"c{Client} {Request.Text}";

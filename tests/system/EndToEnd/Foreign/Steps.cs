@@ -37,8 +37,8 @@ internal static class Steps
             ("bad ip", static body => body.Acl("ip", "127.0.0.256")))));
 
     /// <summary>
-    /// Never creates a sequential znode "/v", whose number would depend on earlier runs. A TTL is never -1, since with flags that have none
-    /// this would stop the real server. Other TTLs are invalid or so long that no znode expires.
+    /// Never creates a sequential "/v", whose number would depend on earlier runs. The TTL is never -1, which with non-TTL flags
+    /// would crash ZooKeeper. The TTLs used are either invalid or so long that no znode expires.
     /// </summary>
     private static readonly Gen<Request> Create =
         from code in Gen.OneOf(1, 1, 15, 19, 21)
@@ -135,7 +135,7 @@ internal static class Steps
         from child in Path.Array[0, 2]
         select new Request($"setWatches data={List(data)} exist={List(exist)} child={List(child)}", 101, "setWatches", Built(body =>
         {
-            // Either all changes have been seen or none, because zxids differ between the servers.
+            // Claims to have seen every change, because actual zxids differ between the servers.
             body.Long(long.MaxValue);
             foreach (var list in (string[][])[data, exist, child])
             {

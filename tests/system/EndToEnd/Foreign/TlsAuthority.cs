@@ -4,7 +4,7 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 
 /// <summary>
 /// A certificate authority, created with openssl as an operator would, and its certificates: for a server, for the clients alice and bob,
-/// and an expired one. There is also the self-signed certificate of a stranger.
+/// and an expired one. There is also an untrusted self-signed certificate, named stranger.
 /// </summary>
 public sealed class TlsAuthority : IDisposable
 {

@@ -7,7 +7,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>A member gets an address that does not work. The advice leads to a healthy ensemble.</summary>
+/// <summary>A member is given an address that does not work. Following Quorate's advice restores a healthy cluster.</summary>
 [Slow]
 public sealed class AddressMistakeTests : IAsyncLifetime
 {
@@ -118,7 +118,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>The list has addresses from the range for documentation, as after a move of all machines to another network.</summary>
+    /// <summary>The member list holds unroutable TEST-NET addresses, as if all machines had moved to another network.</summary>
     [Fact]
     public async Task All_machines_have_lost_the_addresses_in_the_member_list()
     {
@@ -133,7 +133,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Like localhost, or the address of a Docker bridge. Here a relay refuses all callers but the member itself.</summary>
+    /// <summary>Examples are localhost and a Docker bridge address. Here a relay drops every caller except the member itself.</summary>
     [Fact]
     public async Task A_member_gives_itself_an_address_that_only_its_own_machine_reaches()
     {
@@ -169,7 +169,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     [Fact]
     public async Task A_server_is_added_that_only_some_members_reach()
     {
-        // The secrets stand for a firewall between the members 2 and 3: only member 1 knows both.
+        // Different secrets simulate a firewall between members 2 and 3. Only member 1 knows both secrets.
         const string Other = "the-secret-of-the-third-member";
         _operator[1].Settings.Remove(MemberMachine.SecretKey);
         _operator[1].Settings["quorate.peerSecretFile"] = _operator[1].Files.Write("secret", $"{MemberMachine.Secret}\n{Other}");

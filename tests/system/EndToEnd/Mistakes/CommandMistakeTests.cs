@@ -6,7 +6,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes with quorate members. The advice leads to a healthy ensemble.</summary>
+/// <summary>Mistakes with quorate members. Following Quorate's advice restores a healthy cluster.</summary>
 [Slow]
 public sealed class CommandMistakeTests : IAsyncLifetime
 {
@@ -16,7 +16,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
-    /// <summary>It may have missed the change of an ACL.</summary>
+    /// <summary>A member without a quorum may have missed an ACL change.</summary>
     [Theory]
     [InlineData("false", HttpStatusCode.ServiceUnavailable), InlineData("true", HttpStatusCode.OK)]
     public async Task A_member_without_a_majority_shows_znodes_only_if_it_serves_reads(string readOnlyMode, HttpStatusCode expected)
@@ -203,7 +203,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Finds(at: 4, "not-a-member");
         var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
         Assert.Contains("Check its server line", message, StringComparison.Ordinal);
-        // A server with only its own line gives the same refusal, and its own status finds no problem.
+        // A server configured with only its own line causes the same error, while its own status is clean, so the advice covers it.
         Assert.Contains("start it with an empty data directory and server lines for all members", message, StringComparison.Ordinal);
         await _operator.Recovers(at: 4, "add");
     }
@@ -282,7 +282,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
         await _operator[3].Start();
         await _operator.Finds(at: 1, "other-ensemble", member: 3);
-        // Such a server never copies. To accept it would only disown the former folder.
+        // A server with restored data never copies the cluster's state, so accepting it would only invalidate the member's old disk.
         Assert.Contains("start it with an empty data directory", await _operator.Refused(at: 1, "members", "replace", "3"));
         await _operator.Finds(at: 3, "cannot-join");
         await _operator.Recovers(at: 1, "empty", "replace");

@@ -6,7 +6,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>One member has another protective setting or file than the others. Each status says so until it is corrected.</summary>
+/// <summary>One member's security or safety settings differ from the others'. Status reports this until it is corrected.</summary>
 [Slow]
 public sealed class DisagreementTests : IAsyncDisposable
 {
@@ -223,7 +223,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         _operator[3].Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
         _operator[3].Reload();
         await _operator.Finds(at: 3, "file-not-in-use", member: 3, quoting: "CN=member");
-        await _operator[1].Start();   // the links are made again, which the new certificate would not permit
+        await _operator[1].Start();   // forces new peer connections, which would fail with the new certificate
         await _operator.Until(async () => (await _operator[3].Status()).FailuresSurvived == 1);
         foreach (var key in (string[])["ssl.quorum.trustStore.location", "quorate.peerSecretFile", "quorate.digestFile"])
             await _operator.Finds(at: 1, "settings-differ", changing: key);
@@ -280,7 +280,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             && status.Members.All(it => it.Host?.CertificateExpires > former.IssuesUntil));
     }
 
-    /// <summary>Each letter is the certificate of a member. A and B are in the trust store, c and d are below a root that is.</summary>
+    /// <summary>Each letter is a member's certificate: A and B are self-signed and trusted, c and d chain to one trusted root.</summary>
     [Theory]
     [InlineData("AAA", false), InlineData("AB", false), InlineData("ABB", true), InlineData("cdd", false), InlineData("Ac", true)]
     public void Members_may_depend_on_one_authority_or_each_on_its_own_certificate(string letters, bool differ)
@@ -295,7 +295,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         Assert.Equal(differ, SettingRules.Differences(members.Select((files, id) => Member(id + 1, "", files))).Any());
     }
 
-    /// <summary>Member 1 changes its configuration. Its own certificate fits that, and the one of member 3 does not.</summary>
+    /// <summary>Member 1's edited configuration accepts its own certificate, but would reject member 3's.</summary>
     [Theory]
     [InlineData("ssl.quorum.hostnameVerification", "does not match")]
     [InlineData("ssl.quorum.trustStore.location", "was not issued by a trusted")]
@@ -394,7 +394,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Reload();
             Assert.DoesNotContain(machine.Log.All, static line => line.Contains("rejects the new certificate", StringComparison.Ordinal));
         }
-        // The report of another member can still be from before its reload, so the operator only waits.
+        // Another member's report may predate its reload, so wait instead of following the advice.
         foreach (var machine in Three)
             await _operator.Until(async () => await machine.Status() is { Problems: [], FailuresSurvived: 1 });
     }
@@ -448,7 +448,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Finds(at: 3, "secret-rejected");
     }
 
-    /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
+    /// <summary>Members still connect without TLS, so these faults would otherwise surface only when sslQuorum is enabled.</summary>
     [Theory]
     [InlineData("elsewhere", true, "does not match 127.0.0.1"), InlineData("localhost", false, "was not issued by a trusted CA")]
     public async Task A_certificate_that_members_would_refuse_is_reported_before_they_use_it(string host, bool isTrusted, string words)

@@ -10,14 +10,14 @@ using Quorate.Tests.Hosts.Tcp;
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
 /// <summary>
-/// An operator of four machines who does not know the mistake, and does what problems.md says for each code, and what other messages say.
-/// The operator checks their conditions, such as "If its disk is lost", and fills in placeholders.
+/// A simulated operator of four machines who does not know what went wrong, and literally follows problems.md and error messages.
+/// It evaluates conditions in the advice, such as "If its disk is lost", and fills in placeholders.
 /// </summary>
 internal sealed class LiteralOperator : IAsyncDisposable
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(120);
 
-    /// <summary>The problems whose remedy is in a message of the kernel or of the handshake, which the log has too.</summary>
+    /// <summary>Problem codes whose remedy comes from a quoted kernel or handshake message, which is also logged.</summary>
     private static readonly string[] CodesWithForeignAdvice = ["cannot-join", "handshake-failed", "address-unreachable"];
 
     private readonly List<MemberMachine> _machines = [];
@@ -34,7 +34,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>The advice in messages without a code: a name for the step, the words, and the action if the conditions hold.</summary>
+    /// <summary>Advice in messages without a problem code: a step name, a regex, and the action (null if it does not apply).</summary>
     private (string Step, string Words, Func<MemberMachine, Match, Func<Task>?> Action)[] Advice =>
     [
         ("write myid", @"the N in its own server\.N line|or correct \S+myid", static (at, _) => () => SetId(at)),
@@ -58,7 +58,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         ("add", @"quorate members add ""server\.(\d)=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT""", (_, words) => AddIfNew(Of(words))),
     ];
 
-    /// <summary>Starts the first three machines, waits until all is well, and stores a znode.</summary>
+    /// <summary>Starts the first three machines, waits until the cluster is healthy, and creates a znode.</summary>
     public async Task SetUp()
     {
         await StartThree();
@@ -67,7 +67,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
             await JournalFiles.Created(machine.Settings.GetValueOrDefault("dataLogDir", machine.Data));
     }
 
-    /// <summary>As <see cref="SetUp"/>, for InitializeAsync. If that fails, xunit does not dispose the test class.</summary>
+    /// <summary>Runs <see cref="SetUp"/> and cleans up on failure, because xunit skips disposal if InitializeAsync throws.</summary>
     public async ValueTask SetUpOrDispose()
     {
         try
@@ -92,12 +92,12 @@ internal sealed class LiteralOperator : IAsyncDisposable
     {
         var (code, errors) = await Run(this[at], arguments);
         Assert.Equal(1, code);
-        // Errors are escaped as a whole, so a line break of our own would show as that of a stranger.
+        // The whole error text is escaped, so a line break in Quorate's own message would be escaped like untrusted input.
         Assert.DoesNotContain(@"\u000a", errors, StringComparison.Ordinal);
         return errors;
     }
 
-    /// <summary>Repeats members add until its error has some words. Fails if the command succeeds.</summary>
+    /// <summary>Retries members add until its error contains the given text. Fails if the command succeeds.</summary>
     public Task IsNotAdded(int at, string line, string words) => Until(async () =>
     {
         var (code, errors) = await Run(this[at], "members", "add", line, "--wait", "0");
@@ -105,7 +105,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return errors.Contains(words, StringComparison.Ordinal);
     });
 
-    /// <summary>Changes server lines as a ZooKeeper client does, which tries no address.</summary>
+    /// <summary>Changes server lines with a raw reconfig request, which skips the address checks of quorate members.</summary>
     public Task Reconfigure(int at, params string[] lines) => Until(async () =>
     {
         var control = new TcpTransport(this[at].Data, async (_, cancel) =>
@@ -122,11 +122,11 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return await Record.ExceptionAsync(async () => await client.ReconfigAsync(new() { Joining = joining }, Cancel)) is null;
     });
 
-    /// <summary>Does what a message says. Fails if it says nothing that can be done.</summary>
+    /// <summary>Follows the advice in a message. Fails if none of it applies.</summary>
     public async Task Follow(int at, string message) => Assert.True(await TryFollow(this[at], message), message);
 
     /// <summary>
-    /// Follows refused starts and the status on one machine until all is well everywhere, and checks that just these steps were needed.
+    /// Follows the advice in startup errors and one machine's status until the cluster is healthy. Asserts which steps were taken.
     /// </summary>
     public async Task Recovers(int at, params string[] steps)
     {
@@ -151,8 +151,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
     /// <param name="at">The machine.</param>
     /// <param name="code">The code of the problem.</param>
     /// <param name="member">The member that must have the problem.</param>
-    /// <param name="changing">A key whose rolling change must explain the problem.</param>
-    /// <param name="quoting">A fact that the rule must pass on, such as a path or the cause of a refusal. Never the rule's words.</param>
+    /// <param name="changing">A config key that must exempt the problem when passed to --changing.</param>
+    /// <param name="quoting">A detail that the text must include, such as a path or a cause. Never the rule's fixed wording.</param>
     public Task Finds(int at, string code, int? member = null, string? changing = null, string quoting = "")
     {
         return Until(async () => this[at].IsRunning && (await this[at].Status()).Problems.Any(Matches));
@@ -188,7 +188,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return machine.IsRunning ? [.. (await machine.Status()).Problems.Select(static problem => $"{problem.Code}: {problem}")] : [];
     }
 
-    /// <summary>Returns the member on whose machine a problem says to run quorate status; null for none.</summary>
+    /// <summary>Returns the member on which the problem's advice says to run quorate status, or null.</summary>
     private static int? MemberToAsk(Problem problem, ServerStatus status)
     {
         var followsNobody = status.Leader is null && problem.Member == status.Id;
@@ -205,7 +205,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     private static Func<Task>? MountIfAbsent(MemberMachine machine) =>
         machine.Data == machine.Files["data"] ? null : () => Mount(machine, machine.Files["data"]);
 
-    /// <summary>Takes the first step that a status leads to. Without one, goes to the machine that a problem names.</summary>
+    /// <summary>Follows the first applicable advice in a status. If there is none, continues on the machine that a problem names.</summary>
     private async Task<bool> TryFollow(MemberMachine at, ServerStatus status)
     {
         foreach (var problem in status.Problems)
@@ -277,7 +277,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     private Func<Task>? AlignWithFirst(string key)
     {
         var usual = this[1].Settings.GetValueOrDefault(key);
-        // Each machine has its own path for a file, so only the contents can be alike.
+        // File paths differ between machines by design, so a file setting cannot be aligned by copying its value.
         return File.Exists(usual) ? null : Align(key, usual, among: 3);
     }
 
@@ -344,7 +344,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         await machine.Start();
     }
 
-    /// <summary>Gives a setting the usual value on the machine that has another one.</summary>
+    /// <summary>Corrects a setting on the first machine where it differs. Returns that machine's restart action, or null.</summary>
     private Func<Task>? Align(string key, string? usual, int among = 4)
     {
         if (_machines[..among].Find(machine => machine.Settings.GetValueOrDefault(key) != usual) is not { } odd)

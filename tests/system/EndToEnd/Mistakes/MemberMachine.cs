@@ -5,7 +5,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>The machine that is meant to run a member: its files, and its server in this process.</summary>
+/// <summary>A simulated machine for one member: its files, and an in-process server.</summary>
 internal sealed class MemberMachine : IAsyncDisposable
 {
     public const string SecretKey = "quorate.peerSecret", Secret = "the-secret-of-all-members";
@@ -22,7 +22,7 @@ internal sealed class MemberMachine : IAsyncDisposable
         MyId = $"{id}";
     }
 
-    /// <summary>The id that its member should have.</summary>
+    /// <summary>The intended member id, which may differ from <see cref="MyId"/>.</summary>
     public int Id { get; }
 
     public TempFolder Files { get; } = new();
@@ -31,18 +31,18 @@ internal sealed class MemberMachine : IAsyncDisposable
 
     public int ClientPort { get; set; } = ServerProcess.FreePort();
 
-    /// <summary>Whether a key keeps its port for clients on 127.0.0.1, also if the member list has no host.</summary>
+    /// <summary>Whether the config binds the client port to 127.0.0.1, even if the member list gives no host.</summary>
     public bool RestrictsClients { get; set; } = true;
 
     public string Address => $"127.0.0.1:{_peerPort}:{_electionPort}";
 
-    /// <summary>The key that alone sets its port for clients; null if its server line has the port, too.</summary>
+    /// <summary>The config key that sets the client port when the server line omits it; null if the line includes the port.</summary>
     public string? PortKey { get; set; }
 
-    /// <summary>The address in the lines of the other machines, if it is not its own.</summary>
+    /// <summary>Overrides the peer address that the other machines use for this one.</summary>
     public string? Route { get; set; }
 
-    /// <summary>The host in the line that its myid selects, in its own configuration; null for that of its address.</summary>
+    /// <summary>Overrides the host in this machine's own server line (the one that myid selects); null for 127.0.0.1.</summary>
     public string? OwnHost { get; set; }
 
     public string Line => $"server.{Id}={Route ?? Address}{ClientPart}";
@@ -67,13 +67,13 @@ internal sealed class MemberMachine : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether the data that its member had are gone for good.</summary>
+    /// <summary>Whether the member's original data is permanently lost.</summary>
     public bool IsLost { get; private set; }
 
     /// <summary>Why the last start was refused; null if it was not.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>Whether its status reads the configuration again, as that of the command does.</summary>
+    /// <summary>Whether status rereads the config file to check a restart, as it does under quorate serve.</summary>
     public bool ChecksRestart { get; set; }
 
     public bool IsRunning => _running is not null;
@@ -148,7 +148,7 @@ internal sealed class MemberMachine : IAsyncDisposable
     }
 
     /// <summary>
-    /// With quorumListenOnAllIPs, a server with a wrong myid listens at the address of its machine. On one machine, that takes other lines.
+    /// Returns a server line. Emulates quorumListenOnAllIPs on one host: a server with a wrong myid still listens on its own ports.
     /// </summary>
     private string LineOf(int id) =>
         id.ToString(CultureInfo.InvariantCulture) == MyId ? $"server.{id}={OwnHost ?? "127.0.0.1"}:{_peerPort}:{_electionPort}{ClientPart}"

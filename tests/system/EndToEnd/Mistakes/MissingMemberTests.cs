@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>The most common mistake. It is the one that the short run tests.</summary>
+/// <summary>A member that is not running: the most common mistake, and so the one covered by the short test run.</summary>
 public sealed class MissingMemberTests : IAsyncDisposable
 {
     private readonly LiteralOperator _operator = new();
@@ -15,7 +15,7 @@ public sealed class MissingMemberTests : IAsyncDisposable
         await _operator.Recovers(at: 1, "start");
     }
 
-    /// <summary>The ensemble is closed, so the answer has the ids of the members, and neither their hosts nor their ports.</summary>
+    /// <summary>With quorate.closed, the response lists member ids but hides their hosts and ports.</summary>
     [Fact]
     public async Task The_probe_for_readiness_names_the_members_that_are_missing_for_a_majority()
     {

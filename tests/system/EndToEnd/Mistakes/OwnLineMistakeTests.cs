@@ -2,7 +2,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>A change that moves a port of a member away from its callers. The status reports it.</summary>
+/// <summary>Status reports config edits that would move a member's port away from where peers or clients connect.</summary>
 [Slow]
 public sealed class OwnLineMistakeTests : IAsyncDisposable
 {
@@ -49,7 +49,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "client-address-differs");
     }
 
-    /// <summary>The running server also answers at the second address, so a probe of it finds nothing wrong.</summary>
+    /// <summary>The running server also answers on 127.0.0.2, so probing the new address alone would find nothing wrong.</summary>
     [Theory]
     [InlineData(1, "127.0.0.1", "true"), InlineData(3, "127.0.0.1", "true"), InlineData(3, "0.0.0.0", "false")]
     public async Task A_peer_port_that_would_keep_only_an_unused_address_is_reported(int id, string host, string listensOnAll)

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>The guide's steps for a dead machine, in a cluster whose server lines keep the client addresses from Curator.</summary>
+/// <summary>The guide's steps for replacing a dead machine, in a cluster whose server lines omit client ports for Curator's sake.</summary>
 [Slow]
 public sealed class ReplacedMachineTests : IAsyncLifetime
 {

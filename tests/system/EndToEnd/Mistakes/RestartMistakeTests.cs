@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes at the restart of a member. The advice leads to a healthy ensemble that has its data.</summary>
+/// <summary>Mistakes around restarting a member. Following Quorate's advice restores a healthy cluster without data loss.</summary>
 [Slow]
 public sealed class RestartMistakeTests : IAsyncLifetime
 {
@@ -65,7 +65,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>A move to another file system and back has the same result.</summary>
+    /// <summary>Moving a file to another file system and back also replaces it with a copy.</summary>
     [Theory]
     [InlineData("superblock")]
     [InlineData("journal-*")]
@@ -158,7 +158,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>After umount -l, the path leads to the empty mount point, or to nothing if it was below that.</summary>
+    /// <summary>After umount -l, the data directory is empty if it was the mount point, and missing if it was below it.</summary>
     [Fact]
     public async Task The_folder_of_a_running_member_is_unmounted()
     {
@@ -195,7 +195,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Member 1 dials only every 2 s, so its last attempt is from before that start.</summary>
+    /// <summary>Member 1 redials only every 2 s, so its last connection attempt predates member 3's restart.</summary>
     [Fact]
     public async Task The_first_status_does_not_advise_to_start_a_member_that_has_started_without_its_secret()
     {
@@ -254,7 +254,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Finds(at: 1, "settings-differ", changing: "skipACL");
     }
 
-    /// <summary>A relay before member 1 stands for the firewall. The others have opened their links through it.</summary>
+    /// <summary>A relay in front of member 1 acts as the firewall. The other members connect through it.</summary>
     [Fact]
     public async Task A_firewall_begins_to_drop_new_connections()
     {
@@ -275,7 +275,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         drops = false;
         await _operator.Recovers(at: 1);
 
-        // The member connects by itself after its restart. The gate must not pass on the evidence about its former process.
+        // The restarted member connects outbound. Status must not treat it as reachable based on probes of its previous process.
         await _operator[1].Stop();
         drops = true;
         await _operator[1].Start();
@@ -386,7 +386,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at, "same lines");
     }
 
-    /// <summary>A member that refuses a certificate does that, too. It would not help to start it.</summary>
+    /// <summary>A member that rejects a certificate also resets connections, so advice to start it would be wrong.</summary>
     [Fact]
     public async Task A_server_that_resets_each_connection_is_reported_as_running()
     {
@@ -442,7 +442,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1, "empty", "replace");
     }
 
-    /// <summary>On its machine, the line of member 2 has an address of another one.</summary>
+    /// <summary>In the copy's configuration, server.2 has an address that belongs to a different machine.</summary>
     [Fact]
     public async Task The_data_folder_of_a_member_that_is_down_is_copied_with_its_myid()
     {

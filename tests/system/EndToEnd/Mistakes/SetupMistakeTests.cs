@@ -4,7 +4,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes before the first start. The advice leads to a healthy ensemble.</summary>
+/// <summary>Mistakes before the first start. Following Quorate's advice leads to a healthy cluster.</summary>
 [Slow]
 public sealed class SetupMistakeTests : IAsyncDisposable
 {
@@ -224,7 +224,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         }
     }
 
-    /// <summary>A server for which the permissions of files hold, also if the tests run as root.</summary>
+    /// <summary>A server that is subject to file permissions even if the tests run as root.</summary>
     private sealed class UnprivilegedProcess() : ServerProcess(ServerSettings.LongSessions)
     {
         protected override ProcessStartInfo Command => new("setpriv", [

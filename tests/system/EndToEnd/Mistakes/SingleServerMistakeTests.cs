@@ -72,7 +72,7 @@ public sealed class SingleServerMistakeTests : IDisposable
         var config = _folder.Write(
             "zoo.cfg", $"dataDir={_folder["data"]}\nclientPort={ServerProcess.FreePort()}\nclientPortAddress=127.0.0.1\ninitLimit=5\n");
         using var server = new CommandProcess("serve", config);
-        while (server.Output.Length == 0)   // the note about initLimit is the first step of the start
+        while (server.Output.Length == 0)   // the note about initLimit is the first output during startup
             await Task.Delay(1, TestContext.Current.CancellationToken);
         server.Signal(Signals.Terminate);
         Assert.Equal(0, await server.Exit(TestContext.Current.CancellationToken));

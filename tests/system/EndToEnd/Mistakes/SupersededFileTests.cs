@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>The operator answers the problem of a file with a change of the configuration, which only a restart applies.</summary>
+/// <summary>A problem with a key or secret file is fixed by a config change, which takes effect only after a restart.</summary>
 [Slow]
 public sealed class SupersededFileTests : IAsyncLifetime
 {

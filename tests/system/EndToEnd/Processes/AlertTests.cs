@@ -7,14 +7,14 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Each alert of hosts/deploy fires in a real Prometheus, because a real server has that trouble.</summary>
+/// <summary>Each alert in hosts/deploy fires in a real Prometheus when a real server has the matching fault.</summary>
 [Slow]
 public sealed partial class AlertTests
 {
     private const int Descriptors = 640;
 
     /// <summary>
-    /// A library that makes each flush wait for a slow write. It cannot replace fdatasync, which the server takes from libc by name.
+    /// An LD_PRELOAD library that slows flushes by delaying pwrite. The server binds fdatasync directly to libc, bypassing a preload.
     /// </summary>
     private const string SlowFlushes = """
         #include <sys/syscall.h>
@@ -32,7 +32,7 @@ public sealed partial class AlertTests
         "QuorateVoterMissing", "QuorateStateNearLimit", "QuorateClientsNearLimit", "QuorateClientsNeedAllMembers", "QuorateDiskReplaced",
     ];
 
-    /// <summary>The rules as they are shipped, except that a trouble need not last for minutes.</summary>
+    /// <summary>The shipped alert rules, with their "for" durations set to zero.</summary>
     private static readonly string Rules = Duration().Replace(
         File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts", "deploy", "prometheus-alerts.yml")), "for: 0s");
 
@@ -174,7 +174,7 @@ public sealed partial class AlertTests
                 Assert.True(waited.Elapsed.TotalSeconds < 120, $"These did not fire: {string.Join(", ", silent)}\n{server.Output}");
                 await client.Create("/n", [], flags: 2, cancel);
                 silent.ExceptWith((await prometheus.Query("ALERTS", cancel)).Select(static alert => alert["alertname"]));
-                // Further connections use up the descriptors, and then are refused. They come last, and leave now and then: Prometheus
+                // A connection flood exhausts the descriptors and causes rejections. It runs last and pauses periodically: Prometheus
                 // needs a new connection after a scrape that has timed out.
                 var floods = silent.IsSubsetOf(["QuorateDescriptors", "QuorateRejectsConnections"]) && waited.Elapsed.Seconds % 15 < 12;
                 if (!floods)

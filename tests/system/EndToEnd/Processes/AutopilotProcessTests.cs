@@ -2,7 +2,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Servers with TLS and a file of members each, treated as a StatefulSet treats its pods. No command changes anything.</summary>
+/// <summary>TLS servers with autopilot, managed like StatefulSet pods: membership changes only through their members files.</summary>
 [Slow]
 public sealed class AutopilotProcessTests : IAsyncDisposable
 {
@@ -66,7 +66,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         await Scale(2);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--dir", _servers[0].Data)).Code);
 
-        // The successor does not run, so the second server stays a voter, and no majority is without it.
+        // Its replacement is not running, so server 2 remains a voter and is needed for a quorum.
         WriteFiles(_lines[0], _lines[2]);
         await RestartSecond();
         File.Delete(Path.Combine(_servers[1].Data, "myid"));
@@ -177,7 +177,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         Assert.Contains(_files["members-1"], errors, StringComparison.Ordinal);
     }
 
-    /// <summary>Stops and starts servers first. The others get the changed file only afterwards.</summary>
+    /// <summary>Scales the cluster. Servers are stopped or started before the existing ones see the new members file.</summary>
     private async Task Scale(int members)
     {
         foreach (var server in _servers.Skip(members))

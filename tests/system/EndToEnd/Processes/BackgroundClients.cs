@@ -6,7 +6,7 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Three foreign clients in a script. They know all members, and each connects to another one first. They write and read, each in one
+/// Three third-party clients in a script. They know all members, and each starts on a different one. They write and read, each in one
 /// session, until the test ends them. Then they report how often they were disconnected, and this class knows the expected number.
 /// </summary>
 internal sealed partial class BackgroundClients

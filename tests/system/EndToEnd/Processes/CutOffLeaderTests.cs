@@ -37,7 +37,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
         };
         var othersRunning = second.Run(_server.Endpoint, othersEnding.Token);
 
-        // There is no connection for the next write.
+        // Holds the batch until the connection is lost, so that the next write finds no connection.
         first.Batch = () => Until(() => first.Client!.State == SessionState.Suspended);
         await Until(() => first.IsInBatch);
         wire.Cut();

@@ -33,7 +33,7 @@ internal sealed class CuttableConnection : IDisposable
     /// <summary>The port to connect to.</summary>
     public int Port { get; }
 
-    /// <summary>Selects the connection that carries an accepted socket; null if this one carries all.</summary>
+    /// <summary>Selects the link whose cut and loss state applies to an accepted socket; null to always use this link.</summary>
     public Func<Socket, Task<CuttableConnection>>? Route { get; init; }
 
     /// <summary>Whether some of the data is held back, as if TCP had to retransmit it.</summary>
@@ -106,7 +106,7 @@ internal sealed class CuttableConnection : IDisposable
                 for (var sent = 0; sent < received;)
                     sent += await to.SendAsync(buffer.AsMemory(sent, received - sent));
             }
-            await _whole.Task;   // the end of a connection must wait as well
+            await _whole.Task;   // a cut also delays the close
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {

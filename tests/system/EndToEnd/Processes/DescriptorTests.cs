@@ -68,7 +68,7 @@ public sealed class DescriptorTests
         Assert.Equal(0, await server.Terminate(cancel));
     }
 
-    /// <summary>The connections arrive while the server is stopped, so it finds all at once.</summary>
+    /// <summary>The connections queue up during SIGSTOP, so the server accepts them in one burst.</summary>
     [Fact(Timeout = 300_000)]
     public async Task A_burst_at_the_HTTP_port_does_not_end_the_server()
     {
@@ -88,7 +88,7 @@ public sealed class DescriptorTests
         server.Signal(Signals.Continue);
         try
         {
-            // The last few stay open, and have replaced those before them.
+            // The newest connections stay open, and have evicted the older ones.
             await burst[^1].GetStream().WriteAsync("GET /livez HTTP/1.0\r\n\r\n"u8.ToArray(), cancel);
             Assert.Equal(1, await burst[^1].Client.ReceiveAsync(new byte[1], cancel));
             Assert.True(burst[^20].Client.Poll(TimeSpan.FromSeconds(60), SelectMode.SelectRead));

@@ -52,7 +52,7 @@ public sealed class DiskFullTests
         Assert.Contains("problems  none", (await QuorateProcess.Run(cancel, "status", server.Data)).Output);
     }
 
-    /// <summary>The first file of a backup fails, because a link that leads to itself has its name.</summary>
+    /// <summary>The backup's snapshot cannot be created, because a symlink loop occupies its file name.</summary>
     [Fact(Timeout = 300_000)]
     public async Task The_status_reports_a_disk_that_refuses_all_writes_after_a_failed_snapshot()
     {
@@ -172,7 +172,7 @@ public sealed class DiskFullTests
         try
         {
             await server.Start(cancel);
-            // The session is a write, so the journal has its space.
+            // Opening a session is a write, which ensures that the journal is allocated before the disk fills.
             using var client = await RawClient.Connect(server.Port, Timeout, cancel);
             var filler = Path.Combine(server.Data, "filler");
             await Run("dd", "if=/dev/zero", $"of={filler}", "bs=4096", "count=4096");

@@ -6,7 +6,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 [Slow]
 public sealed class Dotnet11Tests
 {
-    /// <summary>The first two depend on inner workings of the runtime. The third starts a server, and commands that use it.</summary>
+    /// <summary>The first two cases depend on runtime internals. The third starts a server and runs commands against it.</summary>
     [Theory]
     [InlineData("*.StarvedPoolTests.*")]
     [InlineData("*.LeaseTokenTests.*")]

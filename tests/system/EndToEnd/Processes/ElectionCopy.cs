@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A copy of tests/programs/candidate, built with the tests.</summary>
+/// <summary>A running instance of tests/programs/candidate.</summary>
 internal sealed class ElectionCopy : IDisposable
 {
     private readonly StringBuilder _output = new();

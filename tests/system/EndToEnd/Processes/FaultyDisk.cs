@@ -62,7 +62,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
     /// <summary>Makes the device hang.</summary>
     public void Hang() => Signal(Signals.Stop);
 
-    /// <summary>Lets the device continue, also with pending requests.</summary>
+    /// <summary>Resumes the device, including its pending requests.</summary>
     public void EndHang() => Signal(Signals.Continue);
 
     /// <summary>Cuts the power: all data that were not flushed are lost. For the server, the device has disappeared.</summary>
@@ -102,7 +102,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
     {
         // Leaves less than a segment of the journal, plus space for metadata of the file system.
         var room = new DriveInfo(_server.Data).AvailableFreeSpace - (1 << 20);
-        // A server that is writing may take a part of the room first.
+        // A server that is writing may use some of the free space first.
         if (await Run("fallocate", "-l", room.ToString(CultureInfo.InvariantCulture), Ballast) is { } problem)
             Assert.Contains("No space left", problem, StringComparison.Ordinal);
     }
@@ -200,7 +200,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
 
     private async Task<Process> Begin(string tool, params string[] arguments)
     {
-        // For --exit-with-parent, the parent is the thread that starts the tool. A thread of the pool ends when it is idle.
+        // --exit-with-parent tracks the thread that started the tool. Pool threads exit when idle, so this needs a dedicated thread.
         var starting = new Task<Process>(
             () => Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!,
             TaskCreationOptions.RunContinuationsAsynchronously);

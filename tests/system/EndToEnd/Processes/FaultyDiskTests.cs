@@ -92,7 +92,7 @@ public sealed class FaultyDiskTests
         var start = new ProcessStartInfo("unshare", ["--mount", "sh", "-c", "echo ready; read line"]);
         (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
         using var container = Process.Start(start)!;
-        await using var input = container.StandardInput;   // the container ends with its input
+        await using var input = container.StandardInput;   // closing stdin stops the container
         Assert.Equal("ready", await container.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken));
         await disk.LosePower();
         await disk.Reboot();

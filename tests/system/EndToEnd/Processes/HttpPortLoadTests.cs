@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A server without HTTP ports does not load what they need, so that it starts as fast and stays as small as before.</summary>
+/// <summary>A server without HTTP ports does not load the HTTP stack, which saves startup time and memory.</summary>
 [Slow]
 public sealed class HttpPortLoadTests
 {

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>What the HTTP port hides, since it has no sign-in.</summary>
+/// <summary>The HTTP port has no authentication, so it must not expose protected data.</summary>
 [Slow]
 public sealed class HttpPrivacyTests
 {
@@ -32,7 +32,7 @@ public sealed class HttpPrivacyTests
         }
     }
 
-    /// <summary>.NET looks there for certificates at each handshake, and a home folder can hang.</summary>
+    /// <summary>.NET searches the home directory for certificates on each TLS handshake, and access to it can hang.</summary>
     [Fact]
     public async Task The_server_does_not_use_the_home_folder_of_its_user()
     {

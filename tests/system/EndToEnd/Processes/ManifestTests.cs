@@ -2,7 +2,7 @@ using YamlDotNet.RepresentationModel;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>What the Helm chart renders without a cluster. The stories of tests/kubernetes run it in one.</summary>
+/// <summary>Checks the Helm chart's rendered manifests. tests/kubernetes runs the chart in a real cluster.</summary>
 [Slow]
 public sealed class ManifestTests
 {
@@ -45,7 +45,7 @@ public sealed class ManifestTests
         Assert.Equal("test", hook.Text("metadata", "annotations", "helm.sh/hook"));
     }
 
-    /// <summary>The cluster of the stories has one node, and enforces no NetworkPolicy.</summary>
+    /// <summary>tests/kubernetes cannot cover this, because its cluster has one node and does not enforce NetworkPolicy.</summary>
     [Fact]
     public async Task Members_can_be_kept_on_different_nodes_and_strangers_from_their_peer_port()
     {

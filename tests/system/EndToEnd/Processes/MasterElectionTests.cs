@@ -28,7 +28,7 @@ public sealed partial class MasterElectionTests
         await trio.Until(
             () => second.Output().Contains("waits to become master", StringComparison.Ordinal), "the second copy waits", cancel);
 
-        // This is the first master, unless this machine was so slow that the second one has taken over already.
+        // Normally the first copy leads, but on a very slow machine the second may have taken over already.
         var oldToken = await Token(client, cancel);
         var (old, next) = WritesUnder(oldToken, second) > 0 ? (second, first) : (first, second);
         old.Signal(Signals.Stop);
@@ -58,7 +58,7 @@ public sealed partial class MasterElectionTests
         await trio.Until(() => Offices().Count(old.Output()) > offices, "it is master again", cancel);
     }
 
-    /// <summary>Returns the tokens with which the ledger is written, in order, until the cancellation.</summary>
+    /// <summary>Collects the fencing tokens written to the ledger, in order, until canceled.</summary>
     private static async Task<List<long>> Tokens(QuorateSession client, CancellationToken until)
     {
         var tokens = new List<long>();

@@ -15,7 +15,7 @@ internal abstract class MemberLinks : IDisposable
     /// <summary>Returns the network namespace of a member, or null for that of the test.</summary>
     public virtual string? NamespaceOf(int member) => null;
 
-    /// <summary>Returns the peer port of a member, as another member has to use it.</summary>
+    /// <summary>Returns the port that the caller must dial to reach a member.</summary>
     public abstract int PortOf(int member, int caller);
 
     /// <summary>Cuts the link between two members. Neither of them is notified.</summary>
@@ -27,9 +27,9 @@ internal abstract class MemberLinks : IDisposable
     public abstract void Dispose();
 }
 
-/// <summary>Links through the test itself: a member that connects to another one uses a port of the test.</summary>
+/// <summary>Peer links that pass through TCP proxies in the test process.</summary>
 /// <remarks>
-/// The hello identifies the caller. The port cannot, because a member without a leader also tries the addresses that the others use.
+/// The handshake identifies the caller. A port per caller would not, because a leaderless member also tries its peers' addresses.
 /// </remarks>
 internal sealed class ProxyLinks : MemberLinks
 {

@@ -40,7 +40,7 @@ public sealed class MonitoringTests
             member.Configure("admin.serverPort", $"{ports[member] = ServerProcess.FreePort()}");
         await trio.Start(Cancel);
 
-        // The alert shall not wait for a minute.
+        // Shortens the alert's one-minute delay.
         var rules = (await File.ReadAllTextAsync(Path.Combine(Folder, "prometheus-alerts.yml"), Cancel))
             .Replace("for: 1m", "for: 1s", StringComparison.Ordinal);
         using var prometheus = new PrometheusProcess("quorate", ports.Values.Select(static port => $"127.0.0.1:{port}"), rules);

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A setting of all members is changed on one after the other, while clients continue to write.</summary>
+/// <summary>A rolling change of a setting while clients keep writing.</summary>
 [Slow]
 public sealed class RollingSettingTests
 {

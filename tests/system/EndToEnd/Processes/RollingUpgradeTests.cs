@@ -102,7 +102,7 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
             .Order(StringComparer.Ordinal).Select(static file => $"{file} {Digest.Of(File.ReadAllBytes(file))}"),
     ];
 
-    /// <summary>Gives a folder the superblock of a member that was stopped between its answer and the commit.</summary>
+    /// <summary>Rewrites the superblock as if the member had stopped after reporting readiness, but before the upgrade commit.</summary>
     private void MissCommit(int id)
     {
         var path = Path.Combine(_members.DataFolder(id), "superblock");
@@ -116,7 +116,7 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
         File.WriteAllBytes(path, file);
     }
 
-    /// <summary>Restarts members with a release, with writes after each.</summary>
+    /// <summary>Restarts the members one by one on the given release, and writes after each restart.</summary>
     private async Task Install(uint release, params int[] ids)
     {
         foreach (var id in ids)
@@ -130,7 +130,7 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
         }
     }
 
-    /// <summary>Writes through each member, and reads through each other one what all rounds have written.</summary>
+    /// <summary>Writes through each member, then checks that every member has the writes of all rounds.</summary>
     private async Task WriteThroughAll()
     {
         _rounds++;

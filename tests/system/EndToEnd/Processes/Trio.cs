@@ -29,11 +29,11 @@ internal sealed class Trio : IAsyncDisposable
         Make(static (settings, _) => new QuorateProcess(settings), FreePorts(), links: null, [KeepsClients, .. more]);
 
     /// <summary>
-    /// Creates three members whose links can be cut: in network namespaces, if these are permitted, or by the test itself.
+    /// Creates three members whose links can be cut, using either network namespaces or proxies in the test process.
     /// </summary>
     public static Trio OnLinks(bool inNamespaces) => On(ports => inNamespaces ? NamespaceLinks.Create(ports) : new ProxyLinks(ports));
 
-    /// <summary>Creates three members with the best kind of links that this machine permits.</summary>
+    /// <summary>Creates three members in network namespaces if permitted, and otherwise behind proxies.</summary>
     public static Trio OnAnyLinks(params (string Key, string Value)[] more) =>
         On(static ports => NamespaceLinks.TryCreate(ports, out _) ?? (MemberLinks)new ProxyLinks(ports), more);
 
@@ -89,7 +89,7 @@ internal sealed class Trio : IAsyncDisposable
         return leader!;
     }
 
-    /// <summary>Waits until a condition is true. If it stays false, the error contains the output of all members.</summary>
+    /// <summary>Waits until a condition is true, and fails the test on timeout.</summary>
     public async Task Until(Func<Task<bool>> condition, string what, CancellationToken cancel)
     {
         for (var waited = Stopwatch.StartNew(); !await condition(); await Task.Delay(10, cancel))

@@ -4,7 +4,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
 /// Foreign clients with all three members, which are killed, stopped, suspended and isolated in turn. Each client must keep its session,
-/// read all acknowledged writes, and be disconnected exactly as often as its member has ended.
+/// read all acknowledged writes, and be disconnected only when its own member exits.
 /// </summary>
 [Slow]
 public sealed class TrioClientTests
@@ -68,7 +68,7 @@ public sealed class TrioClientTests
         Trio trio, BackgroundClients background, ServerProcess lonely, Action begin, Action end, CancellationToken cancel)
     {
         var waiting = await background.At(lonely, cancel);
-        Assert.Single(waiting);   // as at first, because no client had a reason to change its member
+        Assert.Single(waiting);   // still one client per member, because none had a reason to move
         begin();
         await background.WaitForOthers(waiting, lonely, cancel);
         await Task.Delay(ThreeElectionTimeouts, cancel);
@@ -94,7 +94,7 @@ public sealed class TrioClientTests
         await ComeBack(trio, background, survivor, cancel);
     }
 
-    /// <summary>Stops the leader. When its clients are connected elsewhere, stops the member with the first of them.</summary>
+    /// <summary>Stops the leader. Once its clients have moved, stops the member that client 0 is connected to.</summary>
     private static async Task StopTwo(Trio trio, BackgroundClients background, CancellationToken cancel)
     {
         var first = await trio.Leader(cancel);

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A leader is stopped during a change of members after which it is the only voter.</summary>
+/// <summary>A leader gets SIGTERM during a reconfig that leaves it as the only voter.</summary>
 [Slow]
 public sealed class TrioTransferTests
 {
@@ -23,7 +23,7 @@ public sealed class TrioTransferTests
         var others = ((FaultyDisk[])[first, second, third]).Where((_, i) => trio.Members[i] != leader).ToList();
         var ids = trio.Members.Index().Where(member => member.Item != leader).Select(member => member.Index + 1);
         using var client = await RawClient.Connect(leader.Port, Timeout, cancel);
-        others.ForEach(static disk => disk.Hang());   // their members answer the leader's round, but cannot commit the change
+        others.ForEach(static disk => disk.Hang());   // the followers still confirm the leader, but cannot persist the change
         var change = client.Call(Reconfig, new JuteBytes().Null().Text(string.Join(',', ids)).Null().Long(-1), cancel);
         Assert.True(await leader.Prints("Changing the cluster", TimeSpan.FromMinutes(1), cancel));
 

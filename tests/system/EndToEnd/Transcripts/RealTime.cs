@@ -8,12 +8,12 @@ namespace Quorate.Tests.EndToEnd.Transcripts;
 /// </summary>
 internal static class RealTime
 {
-    /// <summary>A delay below which no session expires too early.</summary>
+    /// <summary>The largest lag that cannot make a session expire early.</summary>
     private static readonly TimeSpan Late = TimeSpan.FromMilliseconds(500);
 
     private const int PlayingsMax = 10;
 
-    /// <summary>Returns the first difference of a replay without delays, or null.</summary>
+    /// <summary>Returns the first mismatch, or null. Retries if the replay lagged enough to explain the mismatch.</summary>
     public static string? Replay(ITranscriptTarget target, Transcript transcript)
     {
         for (var playings = 1; ; playings++)
@@ -29,7 +29,7 @@ internal static class RealTime
         }
     }
 
-    /// <summary>Returns the expected end of an event, for a server without delays.</summary>
+    /// <summary>Returns when the given number of events completes in virtual time, where there is no lag.</summary>
     private static TimeSpan Due(Transcript transcript, int events)
     {
         using var kernel = new MemoryTarget(KernelTranscriptTests.Recorded);

@@ -2,7 +2,7 @@ using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.EndToEnd.Transcripts;
 
-/// <summary>Tells which differences count in real time.</summary>
+/// <summary>Tests when a real-time replay reports a mismatch, and when it retries.</summary>
 public sealed class RealTimeTests
 {
     [Theory]

@@ -12,7 +12,7 @@ public class CuratorServers {
             client.start();
             while (input.readLine() != null) {
                 client.create().orSetData().forPath("/curator");
-                // Callbacks run in order. After the first, Curator has asked for a changed list. After the second, it has used it.
+                // Callbacks run in order. After one sync, Curator has requested any changed config. After two, it has applied it.
                 for (int i = 0; i < 2; i++) {
                     var done = new CountDownLatch(1);
                     client.sync().inBackground((c, event) -> done.countDown()).forPath("/");

@@ -14,8 +14,8 @@ import org.apache.zookeeper.client.HostProvider;
 import org.apache.zookeeper.data.Stat;
 
 /**
- * Three clients that know all members continue to write while members end and return. Each connects to another member first,
- * keeps its session, and loses no acknowledged write. The test ends members once the node "ready" exists, and finally creates
+ * Three clients that know all members keep writing while members stop and restart. Each starts on a different member,
+ * keeps its session, and loses no acknowledged write. The test stops members once the node "ready" exists, and finally creates
  * the node "over". It identifies a client by the owner of its ephemeral node, and checks how often
  * it was disconnected. Run with `java Failover.java HOST:PORT,HOST:PORT,...`.
  */

@@ -7,7 +7,7 @@ import org.apache.curator.framework.recipes.locks.InterProcessReadWriteLock;
 import org.apache.curator.retry.RetryOneTime;
 
 /**
- * Takes a lock twice in a queue that it shares with clients of another library, each time until the test ends that.
+ * Acquires a lock twice, competing with clients of another library. Each time it holds the lock until the test says to leave.
  * Run as `java QueueHolder.java HOST:PORT KIND PATH`. It uses znodes beside the queue to talk to the test: PATH-held-1, PATH-leave-1
  * and so on. Ends with the line "VERDICT ok".
  */

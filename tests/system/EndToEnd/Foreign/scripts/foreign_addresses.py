@@ -71,7 +71,7 @@ try:
     added = run("members", "add", f"server.3={OWN}:2003:3003;{BROADCAST}:2183", "--wait", "3", "--dir", "1")
     assert added.returncode == 1, added
 
-    # The data folder of member 2 on the machine of member 1.
+    # Simulates member 2's data directory being started on member 1's machine.
     for everywhere, words in (("false", f"This machine does not have the address {FOREIGN}"),
                               ("true", f"this machine is {OWN} (server.1)")):
         lines = f"server.1={OWN}:2888:3888;2190\nserver.2={FOREIGN}:2888:3888;2190\nquorumListenOnAllIPs={everywhere}"

@@ -13,7 +13,7 @@ import urllib.request
 from kazoo.client import KazooClient
 
 QUORATE = sys.argv[1:]
-# What is sent to MIRROR arrives at LOCAL, but not within the call as on the loopback interface. What is sent to DEAD is lost.
+# Packets to MIRROR arrive at LOCAL after a short delay, unlike on loopback. Packets to DEAD are dropped.
 LOCAL, MIRROR, DEAD = "198.18.0.1", "198.18.0.2", "198.18.0.3"
 TUNSETIFF, TUN_WITHOUT_HEADER = 0x400454CA, 0x1001
 delay = 1.5
@@ -107,14 +107,14 @@ try:
     assert status.returncode and "admin.serverAddress=one.test" in status.stdout, status
     status = status_at("1")
     assert status.returncode and "one.test does not exist" in status.stdout, status
-    # An attempt of this client lasts a third of its session timeout, which is less than the name server takes.
+    # A connection attempt lasts a third of the session timeout, which is less than this DNS delay.
     delay = 4
     subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
     delay, names[b"one"] = 0, [DEAD, LOCAL]
     wait_for("1", f"Listening for other members on {LOCAL}:2001")
     wait_for("1", f"http://{LOCAL}:8080/")
     assert urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{LOCAL}:8080/livez").status == 200
-    # Other members may know only one address of the name, so the peer port has each.
+    # Other members may know only one of the name's addresses, so the peer port listens on all of them.
     subprocess.run(["ip", "address", "add", second := "198.18.1.1", "dev", "lo"], check=True)
     names[b"one"] = [second, DEAD, LOCAL]
     wait_for_listeners(2001, second, LOCAL)
@@ -137,7 +137,7 @@ try:
     assert log_of("open").count("Listening for other members") == 1, log_of("open")
     names[b"one"] = [DEAD, LOCAL]
     wait_for_listeners(2001, LOCAL)
-    # Behind one name, servers accept connections and open no session. The client tries each before it repeats one.
+    # One name resolves to servers that accept connections but open no session. The client tries each before it repeats one.
     frozen = [socket.create_server((f"127.0.2.{i}", 2190)) for i in range(1, 9)]
     names[b"all"] = [port.getsockname()[0] for port in frozen]
     asking = subprocess.Popen([*QUORATE, "ls", "/", "--server", "all.test:2190", "--wait", "120"])
@@ -150,7 +150,7 @@ try:
     finally:
         asking.kill()
         asking.wait()
-    # A new secret ends the link, while the names of both members do not exist.
+    # Changing the secret forces a reconnect while neither member's name resolves.
     known, links = {name: names.pop(name) for name in (b"one", b"two")}, log_of("1").count("Connected to member 2")
     write_secret("the-second-of-two-secrets")
     wait_for("1", "Connected to member 2", links + 1)
@@ -161,7 +161,7 @@ try:
         assert time.monotonic() < deadline, added
     alone = subprocess.run([*QUORATE, "serve", "--clientPortAddress", "failing.test"], capture_output=True, text=True)
     assert "no name server responded for failing.test" in alone.stderr, alone
-    # A check ends after 2 s, before the name server answers. The client asks for the names of servers that it does not need yet.
+    # A health check times out after 2 s, before DNS answers. The client also resolves its spare servers in advance.
     delay, spares = 3, {f"spare{i}".encode() for i in range(8)}
     addresses = ",".join(["127.0.0.1:2182", *(f"{spare.decode()}.test" for spare in spares)])
     client = KazooClient("127.0.0.1:2182")
@@ -182,7 +182,7 @@ try:
     with open("resolv.conf", "w") as resolvers:
         resolvers.write(f"nameserver {DEAD}\nnameserver 127.0.0.1\n")
     subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
-    socket.sethostname("one.test")   # has a lookup of its own
+    socket.sethostname("one.test")   # the machine's own name takes a separate lookup path
     added = "\nadmin.serverPort=8091\nadmin.serverAddress=one.test\nclientPortAddress=one.test\n"
     with open("1.cfg", "a") as config:
         config.write(added)
@@ -192,7 +192,7 @@ try:
     os.truncate("1.cfg", os.path.getsize("1.cfg") - len(added))
     with open("resolv.conf", "w") as resolvers:
         resolvers.write("nameserver 127.0.0.1\n")
-    # As on Debian, the name of the machine leads to a loopback address there.
+    # As on Debian, the machine's own name resolves to a loopback address.
     servers[1].kill()
     servers[1].wait()
     names[b"debian"] = ["127.0.1.1"]
@@ -206,7 +206,7 @@ try:
     status = status_at("1")
     assert reports(status, "restart-would-fail", "debian.test:8080"), status
     os.truncate("1.cfg", os.path.getsize("1.cfg") - len("admin.serverAddress=debian.test\n"))
-    # .NET adds the addresses of all interfaces to those of the host name. A single server with a server line waits as well.
+    # .NET resolves the machine's own name to all interface addresses. Even a single server must wait for its real DNS record.
     socket.sethostname("self.test")
     names[b"self"] = [DEAD]
     with open("single.log", "w") as log:
@@ -215,7 +215,7 @@ try:
     wait_for("single", "This machine does not have the address self.test")
     names[b"self"] = [LOCAL]
     subprocess.run([*QUORATE, "ls", "/", "--server", f"{LOCAL}:2189", "--wait", "120"], check=True)
-    # The socket does not notice a change of its name, but a restart would.
+    # A DNS change does not affect the bound socket, but it would affect a restart.
     for addresses in ([DEAD], [LOCAL], ["127.0.1.1"], [LOCAL], ["0.0.0.0"], [LOCAL]):
         names[b"self"] = addresses
         deadline = time.monotonic() + 120
@@ -229,7 +229,7 @@ try:
         both = ["--dataDir", "both", "--clientPortAddress", "both.test", "--clientPort", "2187"]
         servers.append(subprocess.Popen([*QUORATE, "serve", *both], stdout=log, stderr=log))
     wait_for("both", "for clients on 127.0.0.1:2187")
-    # As with a pod whose name leads to loopback at first.
+    # Simulates a pod whose name initially resolves to loopback.
     names[b"early"] = ["127.0.0.1"]
     with open("early.log", "w") as log:
         early = ["--dataDir", "early", "--clientPortAddress", "early.test", "--clientPort", "2188"]
@@ -237,7 +237,7 @@ try:
     wait_for("early", "for clients on 127.0.0.1:2188")
     names[b"early"] = [LOCAL]
     subprocess.run([*QUORATE, "ls", "/", "--server", f"{LOCAL}:2188", "--wait", "120"], check=True)
-    # As with pods that have got each other's former addresses.
+    # Simulates two pods that have swapped IP addresses.
     delay, names[b"four"], names[b"five"] = 3, [DEAD], [LOCAL]
     os.mkdir("4")
     with open("4/myid", "w") as myid, open("4.cfg", "w") as config:
@@ -248,7 +248,7 @@ try:
         servers.append(subprocess.Popen([*QUORATE, "serve", "4.cfg"], stdout=log, stderr=log))
     wait_for("4", "this machine is five.test (server.5)")
     assert "still starting" in (status := status_at("4")).stderr, status
-    delay, names[b"four"] = 0, None   # the name of a pod goes with it
+    delay, names[b"four"] = 0, None   # deleting a pod removes its DNS record
     for _ in range(3):
         asked.discard(b"five")
         while b"five" not in asked:
@@ -266,7 +266,7 @@ try:
     deadline = time.monotonic() + 120
     while not (reports(status := status_at("6"), "name-unknown") and reports(status, "name-server-silent")):
         assert time.monotonic() < deadline, status
-    # Unchanged lines need no name server.
+    # The restart check needs no DNS lookup for unchanged server lines.
     delay = 11
     assert "problem" in (status := status_at("4")).stdout and not reports(status, "restart-unchecked"), status
     delay = 0

@@ -62,7 +62,7 @@ try:
         proxy.shutdown(socket.SHUT_RDWR)
     start("empty", 3, [FORMER])
     wait_for("that name resolves to 2 servers with this id")
-    # The empty server takes the link during a restart of the member.
+    # While the real member restarts, its peers connect to the empty server instead.
     stop("three")
     wait_for("other-disk|member-misplaced")
     start("three", 3, [PRESENT])
