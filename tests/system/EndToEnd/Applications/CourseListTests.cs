@@ -6,7 +6,7 @@ public sealed class CourseListTests
     private const string Prefix = "Course_of_";
 
     [Fact]
-    public void The_command_runs_each_course_and_the_guide_names_it()
+    public void The_run_script_and_the_guide_list_every_tested_application()
     {
         string[] courses = [.. from method in typeof(ApplicationTests).GetMethods()
                                where method.Name.StartsWith(Prefix, StringComparison.Ordinal)

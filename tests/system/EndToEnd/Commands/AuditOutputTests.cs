@@ -28,7 +28,7 @@ public sealed class AuditOutputTests : IDisposable
 
     /// <summary>A JSON log line repeats the message's arguments as separate fields.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task Text_of_clients_is_escaped_in_all_fields_of_the_log()
+    public async Task Client_supplied_text_is_escaped_in_all_JSON_log_fields()
     {
         var cancel = TestContext.Current.CancellationToken;
         await Audit("QUORATE_LOG_FORMAT=json exec", async (client, log) =>
@@ -156,7 +156,7 @@ public sealed class AuditOutputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Missing_lines_count_over_restarts_until_the_log_has_reported_them()
+    public async Task The_count_of_missing_audit_lines_survives_restarts_until_it_is_logged()
     {
         var (cancel, log) = (TestContext.Current.CancellationToken, _folder.Write("log", "a line that ends too ear"));
         await Audit("exec 2> /dev/full", async (client, _) =>
@@ -179,7 +179,7 @@ public sealed class AuditOutputTests : IDisposable
 
     /// <summary>The log is a named pipe, whose reader has ended before the server starts.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task A_new_reader_of_its_pipe_learns_how_many_lines_are_missing()
+    public async Task A_new_reader_of_the_log_pipe_is_told_how_many_lines_were_dropped()
     {
         var (cancel, pipe) = (TestContext.Current.CancellationToken, _folder["pipe"]);
         await Audit($"mkfifo {pipe}; exec 3<> {pipe} 2> {pipe} 3>&-; exec", async (client, _) =>

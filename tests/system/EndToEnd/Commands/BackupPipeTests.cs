@@ -7,7 +7,7 @@ namespace Quorate.Tests.EndToEnd.Commands;
 public sealed class BackupPipeTests
 {
     [Fact]
-    public async Task Backups_under_one_name_at_the_same_time_all_succeed_and_delete_only_abandoned_parts()
+    public async Task Concurrent_backups_to_one_file_all_succeed_and_delete_only_stale_partial_files()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -25,7 +25,7 @@ public sealed class BackupPipeTests
     }
 
     [Fact]
-    public async Task Backups_go_through_pipes_and_special_files_stay_what_they_are()
+    public async Task Backups_work_through_pipes_and_do_not_replace_special_files()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the script is for Linux");
         var cancel = TestContext.Current.CancellationToken;

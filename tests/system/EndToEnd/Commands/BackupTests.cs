@@ -18,7 +18,7 @@ public sealed class BackupTests
     private static readonly IReadOnlyDictionary<string, string> Settings = ServerSettings.LongSessions;
 
     [Fact(Timeout = 640_000)]
-    public async Task A_backup_of_a_busy_follower_has_all_acknowledged_writes_and_one_or_three_members_continue_from_it()
+    public async Task A_backup_of_a_busy_follower_restores_all_acknowledged_writes_to_one_or_three_members()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -136,7 +136,7 @@ public sealed class BackupTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Impossible_requests_are_refused_in_one_line_and_change_nothing()
+    public async Task Invalid_backup_and_restore_commands_print_a_one_line_error_and_change_nothing()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();

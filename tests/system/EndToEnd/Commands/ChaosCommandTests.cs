@@ -19,7 +19,7 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("-- true", "exited before it connected")]
     [InlineData("-- ./missing", "cannot run ./missing")]
     [InlineData("-- sh -c 'test -t 1 -a -d {dir} -a {port} -gt 0 -a {server} = $QUORATE_SERVER && echo no-{instance}; exit 7'", "no-1")]
-    public async Task A_wrong_command_line_or_a_failing_program_ends_with_2(string arguments, string message)
+    public async Task An_invalid_command_line_or_a_failing_program_exits_with_2(string arguments, string message)
     {
         var output = await shell.Run($"$QUORATE chaos {arguments}; echo $?");
         Assert.Contains(message, output, StringComparison.Ordinal);
@@ -54,7 +54,7 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
             """), StringComparison.Ordinal);
 
     [Fact]
-    public void The_programs_of_the_guide_are_those_that_the_sweeps_run()
+    public void The_guide_shows_the_same_programs_that_the_sweeps_run()
     {
         string[] names = ["hosts/samples/election.py", "tests/sweeps/subjects/careful_election.py", "tests/sweeps/subjects/billing.py"];
         Assert.Equal(

@@ -10,7 +10,7 @@ namespace Quorate.Tests.EndToEnd.Commands;
 public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsAuthority>
 {
     [Fact(Timeout = 300_000)]
-    public async Task The_files_are_named_by_options_or_variables_and_the_guard_of_a_lock_uses_them_too()
+    public async Task TLS_files_come_from_options_or_environment_variables_and_the_job_guard_uses_them_too()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedOpenSsl();

@@ -37,7 +37,7 @@ public sealed class CompletionTests : IAsyncLifetime
     [InlineData("bash", "--norc", "source <(quorate completion bash)")]
     [InlineData("zsh", "-f", "bindkey -e; autoload compinit; compinit -uD; source <(quorate completion zsh)")]
     [InlineData("fish", "--no-config", "quorate completion fish | source")]
-    public async Task A_completed_name_is_one_argument_and_nothing_in_it_runs(string shell, string option, string setup)
+    public async Task A_completed_znode_name_is_a_single_argument_and_is_never_executed(string shell, string option, string setup)
     {
         Tools.NeedShell(shell);
         var cancel = TestContext.Current.CancellationToken;
@@ -54,7 +54,7 @@ public sealed class CompletionTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Bash_completes_a_name_after_the_characters_at_which_it_splits_words()
+    public async Task Bash_completes_znode_names_that_contain_word_break_characters()
     {
         Tools.NeedShell("bash");
         const string name = "/db 1:5432=a@b;touch ran";
@@ -68,7 +68,7 @@ public sealed class CompletionTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Nothing_in_a_name_runs_that_zsh_completes_inside_backquotes()
+    public async Task Zsh_completion_inside_backquotes_does_not_execute_znode_names()
     {
         Tools.NeedShell("zsh");
         string[] names = ["/1`mark`", @"/2\;mark", "/3;mark"];
@@ -84,7 +84,7 @@ public sealed class CompletionTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_path_is_completed_by_the_server_on_the_command_line()
+    public async Task Path_completion_queries_the_server_given_on_the_command_line()
     {
         Tools.NeedShell("sh");
         var cancel = TestContext.Current.CancellationToken;

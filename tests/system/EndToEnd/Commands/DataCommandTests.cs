@@ -55,7 +55,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_shell_runs_all_lines_in_one_session_and_accepts_those_of_zkCli()
+    public async Task The_shell_runs_all_lines_in_one_session_and_accepts_zkCli_syntax()
     {
         var cancel = TestContext.Current.CancellationToken;
         var start = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "shell", "--server", _server.Endpoint])
@@ -95,7 +95,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_shell_distinguishes_unknown_commands_from_its_own_with_wrong_arguments()
+    public async Task The_shell_distinguishes_unknown_commands_from_wrong_arguments()
     {
         var start = Tools.StartOf(QuorateProcess.CommandFile(), ["shell", "--server", _server.Endpoint]);
         start.RedirectStandardInput = true;
@@ -147,7 +147,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     [InlineData("--server", "ls / --server 127.0.0.1:1", "--server cannot be used")]
     [InlineData("--dir", "ls / --tls", "--tls cannot be used")]
     [InlineData("--server", "lock /l -- echo held", "held"), InlineData("--dir", "elect /e --wait 60 -- echo held", "held")]
-    public async Task A_line_never_takes_another_server_than_that_of_the_shell(string option, string line, string expected)
+    public async Task Commands_in_the_shell_never_connect_to_a_different_server(string option, string line, string expected)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() || expected is not "held", "jobs need Linux");
         var cancel = TestContext.Current.CancellationToken;
@@ -190,7 +190,7 @@ public sealed class DataCommandTests : IAsyncLifetime
 
     /// <summary>In canonical mode, a terminal truncates long pasted lines.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task The_shell_ends_the_line_mode_before_it_connects()
+    public async Task The_shell_leaves_canonical_terminal_mode_before_it_connects()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedShell("sh");
@@ -212,7 +212,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_shell_does_not_run_a_line_that_the_terminal_has_cut_before_its_start()
+    public async Task The_shell_does_not_run_a_typed_ahead_line_that_the_terminal_truncated()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedShell("sh");

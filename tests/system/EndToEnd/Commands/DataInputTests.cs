@@ -25,11 +25,11 @@ public sealed class DataInputTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData(@"$QUORATE create $JOB $'\xef\xbf\xbd'", "ef bf bd")]
     [InlineData(@"printf '# \xff\ncreate %s \xef\xbf\xbd\n' $JOB | LC_ALL=C $QUORATE shell", "ef bf bd")]
     [InlineData(@"printf '\xb6\xa9' | $QUORATE create $JOB -", "b6 a9")]
-    public async Task A_real_replacement_character_and_the_bytes_of_a_stream_are_stored(string command, string bytes) =>
+    public async Task A_literal_replacement_character_and_binary_standard_input_are_stored_unchanged(string command, string bytes) =>
         Assert.Equal(bytes, await shell.Run($"{command} >/dev/null; $QUORATE get $JOB | od -An -tx1"));
 
     [Fact]
-    public async Task The_limit_of_the_server_decides_how_long_data_may_be()
+    public async Task The_servers_jute_maxbuffer_determines_the_maximum_data_size()
     {
         const int RequestBytes = 3_000_000, Longest = RequestBytes - 22;   // the header, the path /a, two lengths and the version
         await using var server = new QuorateProcess(ServerSettings.LongSessions);

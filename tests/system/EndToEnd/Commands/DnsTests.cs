@@ -40,7 +40,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Each_form_of_name_has_its_records_and_other_names_are_refused()
+    public async Task Each_supported_name_form_resolves_and_names_outside_the_zone_are_refused()
     {
         var cancel = TestContext.Current.CancellationToken;
         NamedEndpoint admin = new("admin", new("https://10.0.0.7:9090"));
@@ -87,7 +87,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_long_answer_is_truncated_in_a_datagram_and_complete_over_TCP_also_beside_hostile_clients()
+    public async Task A_long_answer_is_truncated_over_UDP_and_complete_over_TCP_despite_hostile_clients()
     {
         var cancel = TestContext.Current.CancellationToken;
         // Some hosts first occur beyond the 16 KiB that the pointers of compressed names can reach.
@@ -147,7 +147,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_a_majority_services_are_answered_also_after_a_restart_and_leaders_are_not()
+    public async Task Without_a_quorum_services_resolve_even_after_a_restart_but_leaders_do_not()
     {
         var cancel = TestContext.Current.CancellationToken;
         await Register("orders", "http://10.0.0.7:8080");
@@ -182,7 +182,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_default_data_of_a_leader_are_no_address()
+    public async Task A_leader_with_default_election_data_has_no_DNS_records()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var named = _connection.Election("/named", new() { Data = "10.0.0.9"u8.ToArray() });
@@ -196,7 +196,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task An_elected_program_is_found_with_the_identity_that_may_read_its_election()
+    public async Task DNS_resolves_the_leader_of_an_ACL_protected_election_when_given_credentials()
     {
         var cancel = TestContext.Current.CancellationToken;
         string[] session = ["--server", _server.Endpoint, "--auth", "digest:bob:secret"];
@@ -211,7 +211,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     [Theory(Timeout = 300_000)]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Instances_that_vanish_together_are_kept_only_on_request(bool keeps)
+    public async Task Instances_that_vanish_together_are_kept_only_with_the_keep_suspects_option(bool keeps)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
@@ -297,7 +297,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Host_names_of_instances_resolve_through_dnsmasq_and_callers_cannot_resolve_names_of_their_choice()
+    public async Task Instance_host_names_resolve_through_dnsmasq_but_arbitrary_host_names_do_not()
     {
         Tools.NeedDnsmasq();
         var (host, address) = await OwnHost(TestContext.Current.CancellationToken);
@@ -380,7 +380,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     [InlineData("--listen", "53", "is not an IP address and port")]
     [InlineData("--http", "192.0.2.1:80", "Choose another address with --http")]
     [InlineData("--leader", "/billing", "such as billing=/billing/leader")]
-    public async Task A_wrong_option_is_named(string option, string value, string advice)
+    public async Task An_invalid_option_is_reported_with_advice(string option, string value, string advice)
     {
         var cancel = TestContext.Current.CancellationToken;
         string[] listen = option == "--listen" ? [] : ["--listen", $"127.0.0.1:{_port}"];
@@ -390,7 +390,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_restart_does_not_wait_for_the_end_of_former_connections()
+    public async Task A_restart_binds_the_port_while_old_TCP_connections_linger()
     {
         using var client = new TcpClient();
         await Register("orders", "http://10.0.0.7:8080");

@@ -14,7 +14,7 @@ public sealed class ExportTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 300_000)]
-    public async Task A_stop_of_writes_that_may_still_happen_does_not_end_as_a_refusal()
+    public async Task Export_with_stop_writes_reports_an_unknown_outcome_without_a_quorum()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -103,7 +103,7 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Sessions_of_ZooKeeper_continue_there_after_an_import_and_an_export()
+    public async Task ZooKeeper_sessions_survive_an_import_followed_by_an_export()
     {
         Tools.NeedZooKeeper();
         await using var before = new ZooKeeperProcess(ServerSettings.Undisturbed);
@@ -187,7 +187,7 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_folder_is_written_when_the_sessions_that_end_have_timed_out()
+    public async Task Export_waits_for_dropped_sessions_to_time_out_before_writing()
     {
         using var folder = new TempFolder();
         await using var server = new QuorateProcess(ServerSettings.LongSessions);

@@ -123,7 +123,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("--ignore-signal=PIPE")]
     [InlineData("--ignore-signal=FPE,RTMIN,TERM --block-signal=RTMIN,USR1")]
     [InlineData("--ignore-signal --block-signal")]
-    public async Task The_program_inherits_the_signals_that_dotnet_changes(string signals)
+    public async Task The_program_inherits_the_callers_signal_dispositions_and_mask_despite_dotnet(string signals)
     {
         Tools.NeedCCompiler();
         var script = $"""
@@ -136,7 +136,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
-    public async Task A_wait_names_the_holder_once_and_only_on_a_terminal() => Assert.Equal("124\n1\nran", await shell.Run("""
+    public async Task A_waiting_lock_prints_the_holder_once_and_only_on_a_terminal() => Assert.Equal("124\n1\nran", await shell.Run("""
         $LOCK sh -c 'echo >up; read x <go' & holder=$!; read <up
         $QUORATE lock $JOB --session-timeout 60 --timeout 1 -- true; echo $?
         { until grep -qs waiting screen; do sleep 0.05; done; echo >go; read <up; } | terminal "$LOCK echo ran >got; echo >up"
@@ -145,7 +145,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 
     [Theory]
     [MemberData(nameof(Exceptions))]
-    public async Task A_program_behaves_otherwise_than_under_flock(string exception)
+    public async Task A_program_shows_the_known_differences_from_flock(string exception)
     {
         var (script, flock, quorate) = Different[exception];
         Assert.Equal((flock, quorate), (await shell.Run(script, underFlock: true), await shell.Run(script)));

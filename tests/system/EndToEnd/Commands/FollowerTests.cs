@@ -24,7 +24,7 @@ public sealed class FollowerTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 
     [Fact(Timeout = 300_000)]
-    public async Task A_follower_says_what_it_waits_for_and_a_foreign_HTTP_port_does_not_end_it()
+    public async Task Import_follow_reports_ports_in_use_and_takes_over_despite_a_busy_admin_port()
     {
         var adminPort = ServerProcess.FreePort();
         _member.Configure("admin.serverPort", $"{adminPort}");
@@ -55,7 +55,7 @@ public sealed class FollowerTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_follower_leaves_the_permissions_of_ZooKeepers_folder_and_files()
+    public async Task Import_follow_keeps_the_permissions_of_ZooKeepers_files()
     {
         if (OperatingSystem.IsWindows())
             return;
@@ -69,7 +69,7 @@ public sealed class FollowerTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task No_server_starts_on_an_import_after_which_ZooKeeper_has_written()
+    public async Task Serve_rejects_an_import_if_ZooKeeper_has_written_since()
     {
         Assert.Equal(0, (await QuorateProcess.Run(Cancel, "import", _member.Config, "--no-wait")).Code);
         File.WriteAllBytes(InData("version-2/log.17"), new LogFile().SetData(0x17, "/", "later", 1).Bytes());
@@ -82,7 +82,7 @@ public sealed class FollowerTests : IAsyncDisposable
     [InlineData("localSessionsEnabled=TRUE", "Local sessions")]
     [InlineData("java.security.auth.login.config=missing.conf", "missing.conf")]
     [InlineData("secureClientPort=2281\nssl.clientAuth=none\nssl.keyStore.location=missing.jks", "missing.jks")]
-    public async Task A_dry_run_finds_what_the_start_would_refuse_or_lose(string lines, string problem)
+    public async Task A_dry_run_reports_settings_that_would_fail_startup_or_lose_sessions(string lines, string problem)
     {
         File.AppendAllLines(_member.Config, [lines]);
         var (code, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", "--dry-run", _member.Config);

@@ -9,7 +9,7 @@ public sealed class HookTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Only_a_backup_of_a_running_server_displaces_the_oldest_scheduled_ones()
+    public async Task The_backup_hook_prunes_old_scheduled_backups_only_after_backing_up_a_running_server()
     {
         using var data = new TempFolder();
         using var backups = new TempFolder();
@@ -26,7 +26,7 @@ public sealed class HookTests
     }
 
     [Fact]
-    public async Task Only_the_folder_of_a_stopped_server_is_retired_and_its_data_stay()
+    public async Task The_retire_hook_moves_a_data_directory_aside_only_if_its_server_is_stopped()
     {
         using var volume = new TempFolder();
         await using (await RunningServer.Start(volume["data"], Cancel))

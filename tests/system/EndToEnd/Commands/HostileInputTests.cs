@@ -26,7 +26,7 @@ public sealed class HostileInputTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Text_of_clients_and_files_is_escaped_but_data_reach_a_pipe_as_they_are()
+    public async Task Untrusted_text_is_escaped_but_piped_znode_data_is_unchanged()
     {
         var log = new LogLines();
         await using var server =
@@ -51,7 +51,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task Data_that_begin_with_an_at_sign_name_no_file()
+    public async Task Data_that_begins_with_an_at_sign_is_not_expanded_as_a_response_file()
     {
         await using var server = await RunningServer.Start(_folder["data"], Cancel);
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -64,7 +64,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task Outputs_replace_planted_links_and_are_private()
+    public async Task Output_files_replace_planted_symlinks_and_are_owner_only()
     {
         var victim = _folder.Write("victim", "intact");
         Directory.CreateDirectory(_folder["data"]);
@@ -84,7 +84,7 @@ public sealed class HostileInputTests : IDisposable
     [InlineData("quorate.lock"), InlineData("superblock"), InlineData("tailmark"), InlineData("set-aside")]
     [InlineData("journal-0000000000000001"), InlineData("quorate.journal-id"), InlineData("quorate.following")]
     [InlineData("quorate.taken-over")]
-    public void A_link_in_the_place_of_a_file_of_the_server_is_refused(string name)
+    public void A_symlink_in_place_of_a_data_file_is_rejected(string name)
     {
         File.CreateSymbolicLink(_folder[name], _folder["victim"]);
         using var files = new ReadOnlyFiles(_folder.Path, _folder.Path);
@@ -94,7 +94,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task A_pipe_in_the_place_of_a_file_of_the_server_is_refused()
+    public async Task A_FIFO_in_place_of_a_data_file_is_rejected()
     {
         using var shell = Shell($"cd {_folder.Path} && mkfifo quorate.lock superblock");
         await shell.WaitForExitAsync(Cancel);
@@ -117,7 +117,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task A_link_of_another_user_in_the_place_of_a_configuration_is_refused()
+    public async Task Another_users_symlink_in_place_of_a_config_file_is_rejected()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
         File.CreateSymbolicLink(_folder["zoo.cfg"], _folder.Write("victim", "dataDir=/elsewhere"));
@@ -169,7 +169,7 @@ public sealed class HostileInputTests : IDisposable
 
     [Theory(Timeout = 300_000)]
     [InlineData("mkfifo", "is a pipe"), InlineData("ln -s /dev/zero", "is a link")]
-    public async Task A_follower_opens_no_pipe_and_no_link_in_the_place_of_a_new_log(string plant, string words)
+    public async Task Import_follow_rejects_a_FIFO_or_symlink_in_place_of_a_transaction_log(string plant, string words)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var shell = Shell($"cd {_folder.Path} && mkdir version-2 && {plant} version-2/log.1");
@@ -182,7 +182,7 @@ public sealed class HostileInputTests : IDisposable
     [Theory(Timeout = 300_000)]
     [InlineData("ls / --tls-ca /dev/zero"), InlineData("ls / --tls-cert /dev/zero"), InlineData("simulate --replay /dev/zero")]
     [InlineData("ls / --tls-cert /dev/null --tls-key /dev/zero"), InlineData("set / --file /dev/zero"), InlineData("set / - </dev/zero")]
-    public async Task Input_without_an_end_is_refused(string arguments)
+    public async Task Endless_input_is_rejected(string arguments)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(_folder["data"], cancel);
@@ -227,7 +227,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task A_local_ensemble_follows_no_link_in_the_place_of_a_configuration()
+    public async Task A_local_ensemble_rejects_a_symlinked_config_file()
     {
         Directory.CreateDirectory(_folder["member-1"]);
         File.CreateSymbolicLink(_folder["member-1/zoo.cfg"], _folder.Write("victim", "private"));
@@ -236,7 +236,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task A_local_ensemble_follows_no_link_in_the_place_of_a_member()
+    public async Task A_local_ensemble_rejects_a_symlinked_member_directory()
     {
         var log = _folder.Write("log", "intact");
         _folder.Write("zoo.cfg", "clientPort=x");
@@ -260,7 +260,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public void A_segment_whose_number_has_no_successor_is_refused()
+    public void A_journal_segment_with_the_maximum_file_number_is_rejected()
     {
         _folder.Write("journal-ffffffffffffffff", "x");
         var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(_folder.Path, _folder.Path));
@@ -268,7 +268,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public void A_file_of_the_system_without_an_end_counts_as_empty()
+    public void An_endless_proc_file_is_read_as_empty()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
         Assert.Empty(ConfigFiles.ReadBytes($"/proc/{Environment.ProcessId}/pagemap"));
@@ -285,7 +285,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public void A_huge_configuration_is_refused_behind_a_link()
+    public void The_config_size_limit_also_applies_through_a_symlink()
     {
         using (var file = File.Create(_folder["huge"]))
             file.SetLength(65 << 20);
@@ -295,7 +295,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public void A_snapshot_that_unpacks_to_gigabytes_is_refused_without_their_memory()
+    public void A_gzip_bomb_snapshot_is_rejected_with_bounded_memory()
     {
         // After the header and two empty tables, the first path claims 2 GiB.
         byte[] start = [.. "ZKSN"u8, 0, 0, 0, 2, .. new byte[16], 0x7f, 0xff, 0xff, 0xff];
@@ -330,7 +330,7 @@ public sealed class HostileInputTests : IDisposable
 
     [Theory(Timeout = 300_000)]
     [InlineData("storm 90000000s"), InlineData("settings heartbeat=0.1us\nstorm 9000s")]
-    public async Task A_scenario_without_an_end_is_given_up(string lines)
+    public async Task Simulate_aborts_an_endless_scenario_at_the_time_limit(string lines)
     {
         var (code, _, errors) = await QuorateProcess.Run(
             TestContext.Current.CancellationToken, "simulate", "--replay", _folder.Write("long.scenario", lines), "--minutes", "0.01");
@@ -354,7 +354,7 @@ public sealed class HostileInputTests : IDisposable
     [InlineData("get /a --dir ''", "An argument is empty", 2), InlineData("get /a -s ''", "host:port/chroot.\n")]
     [InlineData("snapshot a --to /dev/fd/5 5>&-", "/dev/fd/5 was not passed"), InlineData("inspect /dev/fd/4 4<&-", "was not passed")]
     [InlineData("snapshot a --dir b --to c", "Use only one"), InlineData("get /a --dir . -s a:1", "mutually exclusive")]
-    public async Task A_mistake_of_the_operator_is_not_called_a_bug(string line, string words, int code = 1)
+    public async Task An_operator_mistake_is_not_reported_as_a_bug(string line, string words, int code = 1)
     {
         _folder.Write("appsettings.json", "{");
         using var shell = Shell($"cd {_folder.Path} && \"$@\" {line}");
@@ -364,7 +364,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task No_output_replaces_a_file_of_a_server()
+    public async Task Output_files_cannot_overwrite_reserved_files_in_a_data_directory()
     {
         var data = _folder["data"];
         await using var server = await RunningServer.Start(data, Cancel);
@@ -381,7 +381,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task A_command_says_what_it_has_got_instead_of_what_it_needs()
+    public async Task Commands_tolerate_a_deleted_control_socket_and_explain_paths_of_the_wrong_kind()
     {
         var (data, config) = (_folder["data"], _folder.Write("zoo.cfg", $"dataDir={_folder["data"]}"));
         await using (var server = await RunningServer.Start(data, Cancel))
@@ -399,7 +399,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_command_with_a_folder_ignores_the_chroot_in_the_environment()
+    public async Task The_dir_option_ignores_the_chroot_in_QUORATE_SERVER()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(_folder["data"], cancel);
@@ -408,7 +408,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_restore_without_room_is_to_be_repeated()
+    public async Task A_restore_that_runs_out_of_space_advises_running_it_again()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(_folder["data"], cancel);
@@ -422,7 +422,7 @@ public sealed class HostileInputTests : IDisposable
 
     [Theory(Timeout = 300_000)]
     [InlineData("snapshot"), InlineData("export")]
-    public async Task A_copy_above_the_limit_on_file_sizes_can_be_repeated(string verb)
+    public async Task A_snapshot_or_export_that_hits_the_file_size_limit_can_be_retried(string verb)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using (var server = await RunningServer.Start(_folder["data"], cancel))
@@ -435,7 +435,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_keyTab_the_server_reads_the_file_in_the_environment()
+    public async Task Without_a_keyTab_setting_the_server_uses_KRB5_KTNAME()
     {
         var jaas = _folder.Write("jaas.conf", "Server { com.sun.security.auth.module.Krb5LoginModule required principal=\"a/b@C\"; };");
         using var shell = Shell($"KRB5_KTNAME=FILE:{_folder["missing"]} \"$@\" serve --dataDir {_folder["data"]} "
@@ -447,7 +447,7 @@ public sealed class HostileInputTests : IDisposable
     [Theory(Timeout = 300_000)]
     [InlineData("{}", "--set quorate.closed:true", "no equals sign")]
     [InlineData("{\"quorate.closed\": true}", "", "Move it into that section")]
-    public async Task A_misplaced_setting_starts_no_server(string settings, string arguments, string advice)
+    public async Task A_misplaced_setting_prevents_startup(string settings, string arguments, string advice)
     {
         _folder.Write("appsettings.json", settings);
         using var shell = Shell($"cd {_folder.Path}; \"$@\" serve --clientPort {ServerProcess.FreePort()} {arguments}");

@@ -10,7 +10,7 @@ public sealed class ImportTests
 {
 
     [Fact(Timeout = 300_000)]
-    public async Task Clients_of_a_real_server_continue_at_Quorate_without_noticing()
+    public async Task ZooKeeper_sessions_and_data_survive_an_import()
     {
         RealServer.IsNeeded();
         using var theirs = new TempFolder();
@@ -124,7 +124,7 @@ public sealed class ImportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Of_several_members_the_newest_is_imported()
+    public async Task Import_picks_the_most_up_to_date_of_several_members()
     {
         using var behind = Recorded("snapshot.0", "log.1");
         using var ahead = Recorded("snapshot.0", "log.1");

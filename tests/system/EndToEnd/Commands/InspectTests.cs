@@ -42,7 +42,7 @@ public sealed class InspectTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Corruption_is_named_and_hides_nothing_else()
+    public async Task Inspect_reports_a_corrupt_record_and_still_lists_the_others()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await Killed(cancel);

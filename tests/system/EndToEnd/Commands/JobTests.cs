@@ -31,7 +31,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_exit_code_is_that_of_the_program_and_the_next_program_starts()
+    public async Task Lock_returns_the_programs_exit_code_and_releases_the_lock()
     {
         var cancel = TestContext.Current.CancellationToken;
         Assert.Equal(7, (await Run(cancel, "lock", "/job", "--", "sh", "-c", "exit 7")).Code);
@@ -45,7 +45,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_lock_that_is_held_after_a_short_program_keeps_a_late_copy_from_running_and_names_its_holder()
+    public async Task The_hold_option_keeps_the_lock_after_the_program_exits_and_history_names_the_holder()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var first = new CommandProcess(
@@ -84,7 +84,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task With_once_a_program_that_has_lost_its_turn_ends_with_all_its_process_groups_and_does_not_run_again()
+    public async Task With_once_losing_the_lock_kills_all_process_groups_and_does_not_restart_the_program()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var network = new CuttableConnection(_server.Port);
@@ -100,7 +100,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_lost_turn_is_reported_also_after_a_signal_that_the_program_has_survived()
+    public async Task A_lost_lock_is_reported_even_after_the_program_has_survived_SIGTERM()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var network = new CuttableConnection(_server.Port);
@@ -183,7 +183,7 @@ public sealed class JobTests : IAsyncLifetime
 
     /// <summary>SIGTERM is sent before the lease expires, so a program that exits immediately does so under a valid lease.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task A_program_that_ends_at_once_on_SIGTERM_runs_again()
+    public async Task A_program_that_exits_promptly_on_SIGTERM_during_an_outage_is_restarted_afterwards()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var network = new CuttableConnection(_server.Port);

@@ -48,7 +48,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
-    public async Task Without_a_cgroup_a_program_whose_first_thread_has_ended_is_killed_after_quorate_and_its_guard()
+    public async Task Without_a_cgroup_a_program_whose_main_thread_has_exited_dies_when_quorate_and_its_guard_are_killed()
     {
         Tools.NeedKazoo();
         if (Environment.IsPrivilegedProcess)
@@ -67,7 +67,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     /// unrelated process.
     /// </summary>
     [Fact]
-    public async Task An_orphan_from_outside_the_tree_is_reaped_or_outlives_a_killed_guard() =>
+    public async Task Unrelated_orphans_are_reaped_on_exit_but_not_killed_when_the_guard_dies() =>
         Assert.Equal("137 ended runs", await shell.Run("""
             program older 'read x <go; (sleep 600 >/dev/null 2>&1 & echo $! >bystander)
                 for i in 1 2; do p=$(sleep 0.1 >/dev/null & echo $!); while [ -e /proc/$p ]; do sleep 0.05; done; done; echo >up'
@@ -108,7 +108,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
-    public async Task A_caller_with_two_user_ids_passes_both_on()
+    public async Task The_program_inherits_both_the_real_and_the_effective_user_id()
     {
         await JobShell.NeedNamespaces();
         var output = await shell.Run("""
@@ -120,7 +120,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
-    public async Task The_guard_takes_precedence_over_a_program_that_keeps_the_priority_of_its_caller()
+    public async Task The_guard_raises_its_own_priority_while_the_program_keeps_the_callers()
     {
         var output = await shell.Run("""
             [ "$(nice -n -40 nice 2>/dev/null)" = -20 ] || { echo none; exit; }
@@ -138,7 +138,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         """));
 
     [Fact]
-    public async Task The_place_of_a_killed_contender_is_given_up() => Assert.Equal("1", await shell.Run("""
+    public async Task A_killed_waiter_is_removed_from_the_lock_queue() => Assert.Equal("1", await shell.Run("""
         $LOCK sh -c 'echo >up; read x <go' & read <up
         $LOCK true & waiter=$!; disown
         until [ $($QUORATE ls $JOB | wc -l) = 2 ] && guard=$(guard_of $waiter 2>/dev/null) && [ "$guard" ]; do sleep 0.1; done
@@ -147,7 +147,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
 
     /// <summary>Root without CAP_KILL cannot signal another user's process, like a user whose program runs under sudo.</summary>
     [Fact]
-    public async Task A_tree_that_survives_is_reported_and_keeps_the_session_open()
+    public async Task An_unkillable_process_is_reported_and_keeps_the_session_open()
     {
         await JobShell.NeedNamespaces();
         Assert.Equal("124\n0", await shell.Run(JobShell.WithoutCgroup + """
@@ -177,7 +177,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     /// A test cannot enable cgroup v2 controllers, so a plain directory fakes the limits and links to the real cgroup.procs.
     /// </summary>
     [Fact]
-    public async Task No_cgroup_hides_a_limit_of_memory_or_processors_from_the_program()
+    public async Task No_job_cgroup_is_created_if_it_would_hide_a_memory_or_CPU_limit()
     {
         await JobShell.NeedNamespaces();
         var output = await shell.Run("""
@@ -195,7 +195,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
 
     /// <summary>A plain directory fakes the memory limit, and contains a symlink to a real cgroup.</summary>
     [Fact]
-    public async Task Under_a_limit_a_process_of_another_user_enters_the_cgroup_to_be_killed()
+    public async Task Under_a_memory_limit_another_users_process_is_moved_to_the_job_cgroup_only_to_be_killed()
     {
         await JobShell.NeedNamespaces();
         var output = await shell.Run("""
@@ -217,7 +217,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     [Theory]
     [InlineData("($LOCK sh -c 'sleep 600 & exit 3'; echo $? >up) & exec sleep 600")]
     [InlineData("exec $LOCK sh -c 'sleep 600 & echo 3 >up'")]
-    public async Task Orphans_do_not_keep_the_lock_whatever_the_first_process_of_a_container_is(string first)
+    public async Task Orphans_do_not_keep_the_lock_regardless_of_the_containers_init_process(string first)
     {
         await JobShell.NeedNamespaces();
         Assert.Equal("3\nfree", await shell.Run($"""
@@ -250,7 +250,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     [Theory]
     [InlineData("$LOCK")]
     [InlineData("$QUORATE register s http://127.0.0.1:1 --kill-after 60 --")]
-    public async Task The_child_of_a_script_that_dies_of_a_SIGTERM_to_the_group_gets_no_second_one(string command) =>
+    public async Task A_scripts_child_gets_only_one_SIGTERM_when_the_process_group_is_signalled(string command) =>
         Assert.Equal("TERM", await shell.Run($$"""
             program child 'trap "echo TERM >>got" TERM; trap "end=1" CONT; echo >up; until [ "$end" ]; do sleep 0.02; done'
             program script 'trap "until [ -s got ]; do sleep 0.02; done; exit" TERM; trap "echo >go" USR1
@@ -261,7 +261,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
 
     /// <summary>The guard reports the first failure and quorate the second, each before the session is closed.</summary>
     [Fact]
-    public async Task A_standard_error_that_nobody_reads_does_not_hold_up_the_end() => Assert.Equal("127\n125", await shell.Run("""
+    public async Task A_blocked_standard_error_does_not_prevent_exit() => Assert.Equal("127\n125", await shell.Run("""
         mkfifo full; exec 7<>full; dd if=/dev/zero of=full oflag=nonblock bs=4096 2>/dev/null
         $LOCK no-such-program 2>&7; echo $?
         $LOCK sh -c 'echo $QUORATE_LEASE >up; exec sleep 600' 2>&7 & read lease <up
@@ -269,7 +269,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         """, options: "--once"));
 
     [Fact]
-    public async Task A_file_that_is_refused_before_the_command_starts_gives_the_exit_code_of_quorate()
+    public async Task A_rejected_TLS_file_makes_lock_exit_with_125()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "requires root");
         Assert.Equal("125\n1", await shell.Run("""
@@ -280,14 +280,14 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
 
     /// <summary>quorate survives SIGPIPE. If its job-signals companion process died, later group signals would arrive twice.</summary>
     [Fact]
-    public async Task The_companion_outlives_a_signal_to_the_group_that_is_not_passed_on() => Assert.Equal("runs", await shell.Run("""
+    public async Task The_signal_companion_process_survives_SIGPIPE_to_the_process_group() => Assert.Equal("runs", await shell.Run("""
         set -m; $LOCK sh -c 'trap "" PIPE; trap "echo >up" USR1; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
         companion=$(pgrep -g $! -x job-signals); kill -PIPE -- -$!; kill -USR1 $!; read <up; state $companion; kill $!; wait
         """));
 
     /// <summary>Simulates a group signal that quorate has not seen yet. xargs exits with 125 only if a signal killed its command.</summary>
     [Fact]
-    public async Task Quorate_dies_of_a_signal_to_the_group_that_ends_the_program_first() => Assert.Equal("125", await shell.Run("""
+    public async Task Quorate_dies_of_a_group_signal_even_if_the_program_dies_of_it_first() => Assert.Equal("125", await shell.Run("""
         set -m; xargs $LOCK sh -c 'echo $$ >up; exec sleep 600' </dev/null 2>/dev/null & set +m; read program <up
         kill $(pgrep -g $! -x job-signals) $program; wait $!; echo $?
         """));

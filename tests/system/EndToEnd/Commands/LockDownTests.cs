@@ -163,14 +163,14 @@ public sealed partial class LockDownTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_parents_that_create_adds_get_its_ACL()
+    public async Task Parents_created_by_the_parents_option_get_the_same_ACL()
     {
         await Run($"quorate create /billing/a/b/c --parents --acl auth::cdrwa --auth digest:{Billing} --server {_server.Endpoint}");
         await AssertProtected("/billing", "/billing/a", "/billing/a/b");
     }
 
     [Fact]
-    public void Settings_under_the_znode_of_another_user_fail_the_start_unless_they_are_optional()
+    public void Unreadable_configuration_znodes_fail_startup_unless_they_are_optional()
     {
         Assert.Contains("/billing", Assert.Throws<InvalidOperationException>(() => Load(isOptional: false)).Message);
         Load(isOptional: true);

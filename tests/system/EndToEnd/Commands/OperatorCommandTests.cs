@@ -175,7 +175,7 @@ public sealed class OperatorCommandTests
     [Theory(Timeout = 300_000)]
     [InlineData("ls")]
     [InlineData("shell")]
-    public async Task A_command_on_znodes_ends_with_2_if_no_server_runs_on_its_folder(string command)
+    public async Task A_znode_command_exits_with_2_if_no_server_runs_on_the_data_directory(string command)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -185,7 +185,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_folder_without_a_server_is_named()
+    public async Task Status_reports_a_data_directory_without_a_running_server()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -199,7 +199,7 @@ public sealed class OperatorCommandTests
     [Theory(Timeout = 300_000)]
     [InlineData("cp -a $0 $0.copy && rm -r $0 && mv $0.copy $0"), InlineData("mv $0 $0.old && cp -a $0.old $0")]
     [InlineData("cp -a $0 $0.copy && mv $0 $0.old && ln -s $0.copy $0"), InlineData("mv $0 $0.old && cp -a $0.old $0 && rm -r $0.old")]
-    public async Task A_copy_in_the_place_of_the_folder_of_a_running_server_is_not_taken_for_a_stopped_one(string moves)
+    public async Task Commands_detect_that_a_running_servers_data_directory_was_replaced_by_a_copy(string moves)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
         var cancel = TestContext.Current.CancellationToken;
@@ -215,7 +215,7 @@ public sealed class OperatorCommandTests
 
     [Theory]
     [InlineData("status --server host1:2181"), InlineData("members list -s host1"), InlineData("snapshot --to x --server=host1")]
-    public async Task A_server_that_is_named_by_its_address_gets_advice(string line)
+    public async Task Operator_commands_reject_the_server_option_with_advice(string line)
     {
         var (code, _, errors) = await QuorateProcess.Run(Cancel, line.Split(' '));
         Assert.Equal(1, code);
@@ -258,7 +258,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_problem_that_advises_a_restart_does_not_hide_that_it_would_fail()
+    public async Task Status_reports_restart_would_fail_before_a_problem_that_advises_a_restart()
     {
         await using var server = new QuorateProcess(new Dictionary<string, string>());
         await server.Start(TestContext.Current.CancellationToken);
@@ -283,7 +283,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task The_status_says_that_a_restart_would_miss_the_server_lines()
+    public async Task Status_warns_that_the_server_lines_were_removed_from_the_config()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate();
@@ -296,7 +296,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task The_status_says_that_a_changed_server_line_does_not_lead_to_its_member()
+    public async Task Status_warns_that_an_edited_server_line_has_the_wrong_address()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate();
@@ -373,7 +373,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task The_status_during_which_a_frozen_leader_is_replaced_does_not_call_the_new_one_a_follower()
+    public async Task Status_during_a_failover_does_not_list_the_new_leader_as_a_follower()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate(("quorate.electionTimeout", "1000"));   // the command must start before the election
@@ -390,7 +390,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task The_status_reports_a_missing_link_and_the_member_that_it_keeps_from_the_leader()
+    public async Task Status_reports_a_missing_link_and_the_member_cut_off_from_the_leader()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OnAnyLinks(Trio.KeepsLeader);
@@ -417,7 +417,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task The_status_shows_where_a_member_listens_although_the_member_list_has_no_such_address()
+    public async Task Status_shows_the_client_address_even_if_the_member_list_lacks_it()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var machine = new Mistakes.MemberMachine(1, []) { Lines = [] };

@@ -72,7 +72,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_identity_is_used_and_a_killed_quorate_takes_its_program_and_its_instance_along()
+    public async Task Register_uses_its_credentials_and_killing_it_stops_the_program_and_deregisters_it()
     {
         await _client.AddAuthAsync("digest", "app:secret"u8.ToArray(), Cancel);
         while (await _client.ExistsAsync($"/services/{_service}", Cancel) is null)
@@ -101,7 +101,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     [InlineData("kill -STOP $!; kill -TERM -- -$!; listed; listed; kill -CONT $!")]   // a signal that reaches the program wins the race
     [InlineData("kill -KILL -- -$!")]
     [InlineData("kill -KILL $!")]
-    public async Task An_instance_is_removed_before_SIGTERM_also_if_quorate_is_killed_or_its_group_is_signalled(string stop)
+    public async Task An_instance_is_deregistered_before_SIGTERM_even_if_quorate_is_killed_or_its_group_is_signalled(string stop)
     {
         using var listener = Listen();
         var output = await shell.Run($$"""
@@ -115,7 +115,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
 
     /// <summary>Shell scripts start background commands with SIGINT ignored, but Node.js handles it anyway.</summary>
     [Fact]
-    public async Task A_signal_to_the_group_reaches_the_program_also_if_the_caller_ignores_it() => Assert.Equal("7", await shell.Run($$"""
+    public async Task A_group_signal_reaches_the_program_even_if_the_caller_ignores_it() => Assert.Equal("7", await shell.Run($$"""
         set -m; env --ignore-signal=INT $QUORATE register {{_service}} http://127.0.0.1:{{_port}} -- \
             env --default-signal=INT sh -c 'trap "exit 7" INT; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
         kill -INT -- -$!; wait $!; echo $?
@@ -123,7 +123,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
 
     /// <summary>The program is a script that waits for its child, so Ctrl-C has to reach both.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task In_a_terminal_the_program_reads_obeys_Ctrl_Z_and_gets_Ctrl_C_after_its_removal()
+    public async Task In_a_terminal_input_and_Ctrl_Z_work_and_Ctrl_C_arrives_after_deregistration()
     {
         using var listener = Listen();
         Assert.Equal("yes\nState:\tT\nlisted 0, drained 1", await shell.Run($$"""

@@ -13,7 +13,7 @@ public class RoundTripTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Sessions_and_writes_survive_a_takeover_and_the_way_back()
+    public async Task Sessions_and_writes_survive_a_takeover_and_a_rollback()
     {
         Tools.NeedZooKeeper();
         await using var trio = Trio.OfZooKeeper();

@@ -25,7 +25,7 @@ public sealed class StopTests(JobShell shell) : IClassFixture<JobShell>
         $LOCK ./daemon & leader=$!; read <up; watched $QUORATE lock $JOB -- true &
         until [ $($QUORATE ls $JOB | wc -l) = 2 ]; do sleep 0.05; done; stop TERM; kill $leader; wait 2>/dev/null
         """, "signal 15")]
-    public async Task Only_a_signal_that_has_ended_the_command_becomes_its_cause_of_death(string script, string end)
+    public async Task A_command_dies_of_a_signal_only_if_that_signal_stopped_it(string script, string end)
     {
         Tools.NeedPerl();
         Assert.Equal(end, await shell.Run(Prelude + script));

@@ -46,7 +46,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 480_000)]
-    public async Task A_server_that_crashes_on_an_entry_is_replaced_by_one_with_the_state_before_it()
+    public async Task A_server_that_crashes_on_a_log_entry_can_be_restored_to_just_before_it()
     {
         var cancel = TestContext.Current.CancellationToken;
         await _server.Start(cancel);

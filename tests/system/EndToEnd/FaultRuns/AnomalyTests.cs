@@ -64,7 +64,7 @@ public sealed class AnomalyTests
     [Theory]
     [InlineData(LeaseWorkload.LockPath)]
     [InlineData(LeaseWorkload.ElectionPath)]
-    public void Holders_follow_each_other_with_growing_tokens(string path)
+    public void Lease_holders_must_not_overlap_and_their_tokens_must_increase(string path)
     {
         var (first, next) = (At(0, 5, new Tenure(path, 1)), At(6, 7, new Tenure(path, 2)));
         Check("at the same time", [first, At(1, 9, new Tenure("/other", 7))], next, At(4, 7, next), first);
@@ -103,7 +103,7 @@ public sealed class AnomalyTests
     [InlineData("too many", false, 0, 0, 1)]
     [InlineData("before its event", true, 3, 3, 2)]
     [InlineData("too many", true, 3, 3, 4)]
-    public void A_watch_has_the_events_of_the_visible_changes(string rule, bool isPersistent, int changes, int right, int wrong)
+    public void Watch_event_counts_must_match_the_visible_changes(string rule, bool isPersistent, int changes, int right, int wrong)
     {
         var first = At(0, 1, new WatchedRead(1, isPersistent, 5, 0));
         var read = At(4, 5, first with { Version = 5 + changes, Events = right });

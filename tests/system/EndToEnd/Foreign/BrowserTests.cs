@@ -98,7 +98,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_page_shows_the_leaders_of_other_programs_and_not_their_members()
+    public async Task The_locks_page_shows_third_party_leader_znodes_but_not_membership_znodes()
     {
         var cancel = TestContext.Current.CancellationToken;
         foreach (var path in (string[])["/brokers", "/live_nodes", "/overseer", "/app"])
@@ -145,7 +145,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task It_can_be_used_by_keys_and_the_focus_survives_a_refresh()
+    public async Task The_console_works_by_keyboard_and_keeps_focus_across_a_refresh()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var held = await _client!.Lock("/printer").AcquireAsync(cancellationToken: cancel);

@@ -23,14 +23,14 @@ public abstract class ForeignClients
     [InlineData("counter")]
     [InlineData("party")]
     [InlineData("children_watch")]
-    public async Task Kazoo(string script)
+    public async Task Kazoo_scripts_pass(string script)
     {
         Tools.NeedKazoo();
         await Script.RunToVerdict(Command(Tools.PythonWithKazoo!, "-B", Script.PathOf(script + ".py"), await Endpoint()), Cancel);
     }
 
     [Fact]
-    public async Task The_Java_shell()
+    public async Task The_Java_shell_works()
     {
         Tools.NeedZkCli();
         await ShellConversation.Run("zkcli.conversation", JavaShellCommand(await Endpoint()), Cancel);
@@ -39,14 +39,14 @@ public abstract class ForeignClients
     [Theory]
     [InlineData("JavaClient")]
     [InlineData("CuratorRecipes")]
-    public async Task Java(string program)
+    public async Task Java_client_and_Curator_programs_pass(string program)
     {
         Tools.NeedCurator();
         await Script.RunToVerdict(JavaCommand(Script.PathOf(program + ".java"), await Endpoint()), Cancel);
     }
 
     [Fact]
-    public async Task The_C_shell()
+    public async Task The_C_shell_works()
     {
         Tools.NeedCliMt();
         using var folder = new TempFolder();
@@ -56,7 +56,7 @@ public abstract class ForeignClients
     }
 
     [Fact]
-    public async Task The_C_library()
+    public async Task The_C_library_works()
     {
         Tools.NeedCClient();
         using var folder = new TempFolder();

@@ -7,13 +7,13 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 public sealed class NameServerTests
 {
     [Fact]
-    public Task Slow_answers_dead_addresses_and_a_late_own_name_only_delay() => Run("slow_names.py");
+    public Task Slow_DNS_dead_addresses_and_a_late_record_for_the_own_host_only_cause_delays() => Run("slow_names.py");
 
     [Fact]
-    public Task A_stale_address_is_passed_over_and_a_second_server_with_the_same_id_is_reported() => Run("stale_addresses.py");
+    public Task A_stale_DNS_address_is_skipped_and_a_duplicate_server_id_is_reported() => Run("stale_addresses.py");
 
     [Fact]
-    public Task An_address_that_a_socket_binds_need_not_be_one_of_the_machine() => Run("foreign_addresses.py");
+    public Task A_bindable_address_is_not_assumed_to_be_local() => Run("foreign_addresses.py");
 
     private static async Task Run(string script)
     {

@@ -43,7 +43,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     [InlineData(Phone, true)]
     [InlineData(Laptop, true, Explicit = true)]
     [InlineData(Phone, false, Explicit = true)]
-    public async Task All_stories_are_played_to_their_end_with_the_digest_of_the_native_run(int width, bool usesKeys)
+    public async Task Every_story_plays_to_the_end_and_matches_the_native_runs_digest(int width, bool usesKeys)
     {
         await Prepare(width);
         await Navigate("#services@0");
@@ -82,7 +82,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     }
 
     [Fact]
-    public async Task Time_runs_backward_and_a_link_repeats_what_was_then_done_differently()
+    public async Task A_story_can_be_rewound_and_changed_and_its_link_replays_the_change()
     {
         await Navigate("#services/0.2:kill-3@0.3");
         Assert.Contains("Instance A off killed", await Names());
@@ -141,7 +141,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     }
 
     [Fact]
-    public async Task The_exported_files_are_all_that_the_page_loads_and_at_most_4_MB_compressed()
+    public async Task The_export_contains_every_file_the_page_loads_and_compresses_to_at_most_4_MB()
     {
         var folder = Path.Combine(play.Folder, "site");
         var (code, _, errors) = await QuorateProcess.Run(Cancel, "play", "--export", folder);

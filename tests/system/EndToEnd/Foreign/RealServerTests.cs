@@ -16,7 +16,7 @@ public sealed class RealServerTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory, InlineData(""), InlineData("gz")]
-    public void A_folder_written_by_the_real_server_has_the_data_that_the_server_showed(string compression)
+    public void An_import_from_each_ZooKeeper_snapshot_yields_the_tree_that_ZooKeeper_served(string compression)
     {
         RealServer.IsNeeded();
         List<string> shown;
@@ -51,7 +51,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void The_real_server_reads_the_same_data_from_a_fuzzy_snapshot_and_its_log()
+    public void ZooKeeper_and_the_import_read_the_same_tree_from_a_fuzzy_snapshot_and_its_log()
     {
         RealServer.IsNeeded();
         Directory.CreateDirectory(Version2);

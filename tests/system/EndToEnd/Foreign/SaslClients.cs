@@ -23,7 +23,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Kazoo_with_a_password(bool isZooKeeper)
+    public async Task Kazoo_authenticates_with_a_password(bool isZooKeeper)
     {
         Tools.NeedSaslForKazoo();
         await using var server = await Start(isZooKeeper, Passwords());
@@ -33,7 +33,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Kazoo_with_Kerberos(bool isZooKeeper)
+    public async Task Kazoo_authenticates_with_Kerberos(bool isZooKeeper)
     {
         Tools.NeedSaslForKazoo();
         Tools.NeedKerberos();
@@ -44,7 +44,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_Java_client_with_a_password(bool isZooKeeper)
+    public async Task The_Java_client_authenticates_with_a_password(bool isZooKeeper)
     {
         Tools.NeedCurator();
         await using var server = await Start(isZooKeeper, Passwords());
@@ -56,7 +56,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_Java_client_with_Kerberos(bool isZooKeeper)
+    public async Task The_Java_client_authenticates_with_Kerberos(bool isZooKeeper)
     {
         Tools.NeedCurator();
         Tools.NeedKerberos();
@@ -65,7 +65,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
-    public async Task Passwords_and_Kerberos_at_the_same_time_with_short_names()
+    public async Task One_server_accepts_both_passwords_and_Kerberos_short_names()
     {
         Tools.NeedSaslForKazoo();
         Tools.NeedKerberos();
@@ -76,7 +76,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
-    public async Task Only_the_default_realm_is_removed_and_not_that_of_the_server()
+    public async Task Only_the_default_realm_is_stripped_from_a_principal()
     {
         Tools.NeedSaslForKazoo();
         Tools.NeedKerberos();
@@ -95,7 +95,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
-    public async Task A_ticket_for_another_service_of_the_key_file_is_refused()
+    public async Task A_ticket_for_another_service_in_the_keytab_is_rejected()
     {
         Tools.NeedSaslForKazoo();
         Tools.NeedKerberos();
@@ -105,7 +105,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
-    public async Task A_key_file_as_a_URL_a_principal_without_realm_and_no_folder_for_temporary_files()
+    public async Task Kerberos_works_with_a_keytab_URL_a_principal_without_realm_and_no_temp_directory()
     {
         Tools.NeedSaslForKazoo();
         Tools.NeedKerberos();
@@ -116,7 +116,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
-    public async Task A_lost_key_file_is_one_line_of_the_log_whatever_its_name()
+    public async Task A_newline_in_a_missing_keytabs_name_cannot_forge_a_log_line()
     {
         Tools.NeedKerberos();
         var keys = _folder["keys\naudit: forged"];
@@ -140,7 +140,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
 
     /// <summary>kazoo's tests start ZooKeeper by running <c>java</c>. A shim of that name starts Quorate with the same files.</summary>
     [Fact]
-    public async Task The_tests_of_kazoo_itself()
+    public async Task Kazoos_own_SASL_tests_pass()
     {
         Tools.NeedSaslForKazoo();
         Tools.NeedKazooTests();

@@ -12,7 +12,7 @@ public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<T
     [InlineData("server.crt", "", "no private key")]
     [InlineData("missing.pem", "", "Could not find file")]
     [InlineData("names", "", "the file is not PEM, PKCS#12")]
-    public async Task A_key_store_that_cannot_be_used(string file, string password, string part)
+    public async Task An_unusable_key_store_prevents_startup_with_a_reason(string file, string password, string part)
     {
         Tools.NeedOpenSsl();
         var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,

@@ -20,7 +20,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData(1, "192.0.2.1:1:2", null), InlineData(3, "192.0.2.1:1:2:observer", null)]
     [InlineData(1, "mistyped.invalid:1:2", null), InlineData(1, null, "192.0.2.1:3")]
-    public async Task A_working_member_keeps_its_line_if_the_new_one_fails(int at, string? peers, string? clients)
+    public async Task Members_add_reverts_a_working_members_address_if_the_new_one_fails(int at, string? peers, string? clients)
     {
         var member = _operator[3];
         await _operator.Recovers(at);
@@ -33,7 +33,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_running_member_gets_a_wrong_address(int at)
+    public async Task A_wrong_address_for_a_running_member_is_reported_and_can_be_corrected(int at)
     {
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Reconfigure(at, line);
@@ -44,7 +44,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public Task The_advice_for_a_client_port_as_the_peer_port_names_the_line() => _operator.Until(async () =>
+    public Task A_probe_explains_that_a_client_port_was_given_as_the_peer_port() => _operator.Until(async () =>
         await _operator[1].Queries.Probe(new(3), $"127.0.0.1:{_operator[3].ClientPort}:2") is (_, { } remedy, _)
         && remedy.Contains("The first port in its server line must be its peer port", StringComparison.Ordinal));
 
@@ -68,7 +68,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_changed_clientPortAddress_would_forbid_the_host_in_the_member_list()
+    public void The_restart_check_rejects_a_clientPortAddress_that_excludes_the_listed_client_host()
     {
         var member = _operator[3];
         var listed = new MemberList([new(new(3), member.Address, "192.0.2.1:2181", false)], IsReconfigured: true);
@@ -79,7 +79,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_port_is_to_be_opened_on_all_addresses_and_one_of_them_is_taken()
+    public async Task Members_add_fails_if_a_wildcard_client_port_is_in_use_on_one_address()
     {
         var member = _operator[3];
         member.RestrictsClients = false;
@@ -91,7 +91,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_reconfig_the_configured_client_port_is_in_use()
+    public async Task A_client_port_conflict_after_a_reconfig_is_fixed_by_following_the_startup_error()
     {
         var member = _operator[3];
         await _operator.Reconfigure(at: 3, member.Line);
@@ -107,7 +107,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_new_peer_port_of_a_member_is_in_use()
+    public async Task Members_add_reports_that_the_new_peer_port_is_in_use()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -120,7 +120,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
 
     /// <summary>The member list holds unroutable TEST-NET addresses, as if all machines had moved to another network.</summary>
     [Fact]
-    public async Task All_machines_have_lost_the_addresses_in_the_member_list()
+    public async Task A_cluster_recovers_when_every_address_in_the_member_list_is_stale()
     {
         string[] lines = [_operator[1].Line, _operator[2].Line, _operator[3].Line];
         string[] former = [.. lines.Select(static line => line.Replace("=127.0.0.1", "=192.0.2.200", StringComparison.Ordinal))];
@@ -135,7 +135,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
 
     /// <summary>Examples are localhost and a Docker bridge address. Here a relay drops every caller except the member itself.</summary>
     [Fact]
-    public async Task A_member_gives_itself_an_address_that_only_its_own_machine_reaches()
+    public async Task Members_add_rejects_an_address_that_only_the_member_itself_can_reach()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var relay = new TcpListener(IPAddress.Loopback, 0);
@@ -167,7 +167,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_is_added_that_only_some_members_reach()
+    public async Task A_partial_partition_fails_members_add_and_blocks_leader_transfer()
     {
         // Different secrets simulate a firewall between members 2 and 3. Only member 1 knows both secrets.
         const string Other = "the-secret-of-the-third-member";
@@ -186,7 +186,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_that_is_down_gets_a_wrong_address()
+    public async Task Members_add_fails_but_keeps_the_new_address_of_a_stopped_member()
     {
         await _operator[3].Stop();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
@@ -196,7 +196,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_that_is_down_gets_another_role_and_client_port()
+    public async Task Members_add_fails_but_keeps_the_new_role_and_client_port_of_a_stopped_member()
     {
         await _operator[3].Stop();
         var line = $"server.3={_operator[3].Address}:observer;127.0.0.1:1";
@@ -207,7 +207,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_running_member_gets_a_client_address_that_it_cannot_open()
+    public async Task Members_add_reports_a_client_address_that_the_member_cannot_bind()
     {
         var line = $"server.3={_operator[3].Address};192.0.2.1:{ServerProcess.FreePort()}";
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "2")).Errors
@@ -217,7 +217,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_gets_its_port_with_TLS_as_its_plain_one_and_is_restarted()
+    public async Task A_member_still_starts_after_its_TLS_port_was_listed_as_its_plaintext_port()
     {
         var (member, port) = (_operator[3], ServerProcess.FreePort());
         (member.Settings["secureClientPort"], member.Settings["ssl.clientAuth"]) = ($"{port}", "none");
@@ -234,7 +234,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_with_a_wrong_address_is_restarted()
+    public async Task A_wrong_address_is_still_reported_after_its_member_restarts()
     {
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Reconfigure(1, line);

@@ -19,7 +19,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     /// <summary>A member without a quorum may have missed an ACL change.</summary>
     [Theory]
     [InlineData("false", HttpStatusCode.ServiceUnavailable), InlineData("true", HttpStatusCode.OK)]
-    public async Task A_member_without_a_majority_shows_znodes_only_if_it_serves_reads(string readOnlyMode, HttpStatusCode expected)
+    public async Task Without_a_quorum_the_HTTP_API_shows_znodes_only_in_read_only_mode(string readOnlyMode, HttpStatusCode expected)
     {
         var port = ServerProcess.FreePort();
         (_operator[1].Settings["admin.serverPort"], _operator[1].Settings["readonlymode.enabled"]) = ($"{port}", readOnlyMode);
@@ -37,7 +37,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task A_new_server_is_not_added(bool isReconfigEnabled)
+    public async Task A_server_that_was_never_added_reports_that_it_is_not_a_member(bool isReconfigEnabled)
     {
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
         _operator[4].Settings["admin.serverPort"] = $"{port}";
@@ -71,7 +71,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData("add", "server.4=0.0.0.0:2888:3888;2181", "uses a wildcard address")]
     [InlineData("replace", "4", "is not a member")]
-    public async Task A_new_server_is_named_wrongly(string verb, string argument, string reason)
+    public async Task Adding_a_server_by_a_wildcard_address_or_by_replace_is_rejected(string verb, string argument, string reason)
     {
         await _operator[4].Start();
         var message = await _operator.Refused(at: 1, "members", verb, argument);
@@ -81,7 +81,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_shell_cuts_off_the_client_port_of_a_line()
+    public async Task Members_add_warns_when_the_server_line_has_no_client_port()
     {
         await _operator[4].Start();
         var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
@@ -92,7 +92,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_line_of_a_new_member_is_forgotten()
+    public async Task Status_notes_that_a_new_member_is_missing_from_the_config_file()
     {
         Assert.Empty((await _operator[1].Status()).Notes!);
         var written = File.GetLastWriteTimeUtc(_operator[1].Config);
@@ -105,7 +105,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_new_server_cannot_create_its_next_file()
+    public async Task Members_add_rejects_a_server_that_cannot_write_to_its_data_directory()
     {
         await _operator[4].Start();
         await _operator.Finds(at: 4, "not-a-member");
@@ -118,7 +118,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_new_server_would_admit_other_clients()
+    public async Task Members_add_rejects_a_server_with_different_access_settings()
     {
         _operator[4].Settings["skipACL"] = "yes";
         await _operator[4].Start();
@@ -128,7 +128,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_the_new_server_has_no_port_without_TLS()
+    public async Task Adding_a_TLS_only_server_requires_its_secure_port()
     {
         var added = _operator[4];
         (added.PortKey, added.Settings["ssl.clientAuth"]) = ("secureClientPort", "none");
@@ -142,7 +142,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_new_server_is_added_under_the_id_of_a_member()
+    public async Task Members_add_rejects_a_server_line_whose_id_differs_from_the_servers_myid()
     {
         await _operator[4].Start();
         var line = _operator[4].Line.Replace("server.4", "server.3", StringComparison.Ordinal);
@@ -152,7 +152,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_change_that_is_refused_names_its_own_reason()
+    public async Task A_rejected_membership_change_gives_its_specific_reason()
     {
         Assert.Contains("no voter would remain", await _operator.Refused(at: 1, "members", "remove", "1", "2", "3"));
         string[] observers =
@@ -163,7 +163,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Two_lines_have_one_id()
+    public async Task Members_add_rejects_two_lines_with_the_same_id()
     {
         var message = await _operator.Refused(at: 1, "members", "add", _operator[2].Line, "server.2=127.0.0.1:1:2;3", "--wait", "0");
         Assert.Contains("Server 2 appears in more than one line", message, StringComparison.Ordinal);
@@ -171,7 +171,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_is_added_before_it_runs()
+    public async Task Members_add_rejects_a_server_that_is_not_running_yet()
     {
         await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
         Assert.Equal(3, (await _operator[1].Status()).Members.Count);
@@ -179,7 +179,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stopped_observer_is_promoted()
+    public async Task A_stopped_observer_cannot_be_promoted()
     {
         var line = _operator[3].Line;
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", line.Replace(";", ":observer;"))).Code);
@@ -189,7 +189,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_that_stands_still_is_added()
+    public async Task Members_add_rejects_an_unresponsive_server()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
@@ -197,7 +197,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_that_has_connected_is_added_with_a_wrong_port()
+    public async Task Members_add_rejects_a_wrong_port_even_if_the_server_has_already_connected()
     {
         await _operator[4].Start();
         await _operator.Finds(at: 4, "not-a-member");
@@ -211,14 +211,14 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData("members --dir d list", "--dir is an option for list"), InlineData("--dir=d status", "--dir is an option for status")]
     [InlineData("upgrade --json status", "--json is an option for status"), InlineData("--server s ls /", "--server is an option for ls")]
-    public async Task An_option_comes_before_its_command(string line, string words)
+    public async Task An_option_before_its_command_is_rejected_with_advice(string line, string words)
     {
         var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, line.Split(' '));
         Assert.Equal((1, $"quorate: {words}. Put it after the command name."), (code, errors.TrimEnd()));
     }
 
     [Fact]
-    public async Task A_server_with_another_secret_is_added()
+    public async Task Members_add_rejects_a_server_with_a_different_secret()
     {
         _operator[4].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
@@ -229,7 +229,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_observer_with_another_secret_is_added()
+    public async Task Members_add_rejects_an_observer_with_a_different_secret()
     {
         _operator[4].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
@@ -240,7 +240,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_new_server_is_added_with_the_id_of_a_working_member(int at)
+    public async Task Members_add_rejects_a_second_server_with_a_working_members_id(int at)
     {
         var clone = _operator[4];
         clone.MyId = "3";
@@ -253,7 +253,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_with_a_new_disk_is_added_and_not_replaced()
+    public async Task Members_add_advises_replace_for_a_member_with_a_new_disk()
     {
         await _operator[3].Empty();
         await _operator[3].Start();
@@ -263,7 +263,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_backup_is_restored_for_one_member_that_has_lost_its_disk()
+    public async Task A_member_restored_alone_from_a_backup_is_told_to_wipe_its_data_and_be_replaced()
     {
         var (cancel, backup) = (TestContext.Current.CancellationToken, _operator[3].Files["backup"]);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "snapshot", "--to", backup)).Code);
@@ -274,7 +274,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_with_a_restored_backup_is_replaced()
+    public async Task Members_replace_rejects_a_member_that_holds_a_restored_backup()
     {
         var (cancel, backup) = (TestContext.Current.CancellationToken, _operator[3].Files["backup"]);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "snapshot", "--to", backup)).Code);
@@ -289,7 +289,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_with_a_named_host_is_added_with_a_loopback_address_for_clients()
+    public async Task Members_add_warns_about_a_loopback_client_address_on_a_named_host()
     {
         await _operator[4].Start();
         var peers = _operator[4].Address.Replace("127.0.0.1", "127.1", StringComparison.Ordinal);   // counts as a name, and needs no DNS
@@ -300,12 +300,12 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_with_the_id_0_is_removed() =>
+    public async Task Members_remove_rejects_id_0() =>
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "remove", "0"))
             .Contains("Server 0 is not a member", StringComparison.Ordinal));
 
     [Fact]
-    public async Task A_working_member_is_removed_or_demoted_while_another_is_down()
+    public async Task A_working_member_cannot_be_removed_or_demoted_while_another_is_down()
     {
         await _operator[3].Stop();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
@@ -318,7 +318,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lost_majority_is_replaced_by_empty_servers()
+    public async Task Wiping_a_majority_leads_to_disaster_recovery_advice_instead_of_members_replace()
     {
         await _operator[2].Empty();
         await _operator[3].Empty();

@@ -19,7 +19,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Fact]
-    public async Task One_member_is_not_closed()
+    public async Task Status_reports_that_quorate_closed_is_set_on_only_some_members()
     {
         foreach (var machine in Three.Take(2))
             (machine.Settings["quorate.closed"], machine.Settings["DigestAuthenticationProvider.superDigest"]) = ("true", Super);
@@ -61,7 +61,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Theory]
     [InlineData("quorate.maxEphemeralsPerSession"), InlineData("quorate.maxMultiOperations"), InlineData("quorate.maxPathLevels")]
     [InlineData("quorate.maxAclEntries"), InlineData("quorate.maxBytesPerAcl"), InlineData("quorate.electionTimeout")]
-    public async Task A_setting_that_would_change_with_the_leader_is_a_problem(string key)
+    public async Task Status_reports_a_mismatch_in_settings_that_depend_on_which_member_leads(string key)
     {
         _operator[3].Settings[key] = "2000";
         await _operator.StartThree();
@@ -71,7 +71,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Theory]
     [InlineData("client.portUnification", "true"), InlineData("quorate.linearizableReads", "true"), InlineData("tickTime", "1000")]
     [InlineData("extendedTypesEnabled", "false")]
-    public async Task A_member_that_serves_clients_in_another_way_is_a_problem_unless_that_is_being_changed(string key, string value)
+    public async Task A_mismatch_in_client_facing_settings_fails_status_unless_declared_as_changing(string key, string value)
     {
         foreach (var machine in Three)
         {
@@ -87,7 +87,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Theory]
     [InlineData("secureClientPort", "0", "restart-moves-port"), InlineData("clientPort", "0", "restart-moves-port")]
     [InlineData("quorate.maxZnodes", "16", "limit-reached")]
-    public async Task A_restart_that_would_turn_clients_away_passes_the_gate_only_as_a_planned_change(string key, string to, string code)
+    public async Task A_config_edit_that_would_reject_clients_fails_status_unless_declared_as_changing(string key, string to, string code)
     {
         foreach (var machine in Three)
         {
@@ -106,7 +106,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_server_that_runs_alone_learns_what_its_growth_needs()
+    public async Task A_standalone_server_gets_advice_on_growing_and_on_keeping_its_id()
     {
         var machine = _operator[3];
         (machine.Lines, machine.ChecksRestart) = ([3], true);
@@ -133,7 +133,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_new_disk_comes_with_only_its_own_server_line()
+    public async Task A_wiped_member_that_formed_its_own_cluster_is_wiped_again_and_replaced()
     {
         await _operator.SetUp();
         await _operator[3].Empty();
@@ -143,7 +143,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_case_of_a_host_in_the_server_lines_is_no_difference()
+    public async Task Host_names_in_server_lines_are_compared_case_insensitively()
     {
         foreach (var machine in Three)
             (machine.OwnHost, machine.Route) = ("LOCALHOST", machine.Address.Replace("127.0.0.1", "localhost", StringComparison.Ordinal));
@@ -152,7 +152,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_that_takes_no_more_clients_is_a_problem_unless_its_limit_is_being_changed()
+    public async Task A_member_at_its_connection_limit_fails_status_unless_maxCnxns_is_changing()
     {
         _operator[1].Settings["maxCnxns"] = "1";
         await _operator.StartThree();
@@ -163,7 +163,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_rolling_change_passes_the_gate_only_for_the_named_keys()
+    public async Task Status_changing_exempts_only_the_named_keys()
     {
         await _operator.StartThree();
         await Passes();
@@ -188,7 +188,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task One_member_has_neither_TLS_nor_SASL_for_clients()
+    public async Task Status_reports_a_member_that_lacks_client_TLS_and_SASL()
     {
         var pem = Certificates.SelfSignedPem(days: 365);
         foreach (var machine in Three.Take(2))
@@ -204,7 +204,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task One_member_has_a_new_authority_secret_and_user()
+    public async Task Status_tracks_a_rolling_rotation_of_the_CA_the_peer_secret_and_the_users()
     {
         using Certificates former = new("CN=former"), next = new("CN=next");
         former.IssuesUntil = next.IssuesUntil = DateTimeOffset.UtcNow.AddYears(1);
@@ -259,7 +259,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task All_members_get_a_new_authority_and_its_certificates_in_one_step()
+    public async Task The_CA_and_all_member_certificates_can_be_rotated_in_one_step()
     {
         using Certificates former = new("CN=former", extraDays: 300), next = new("CN=next", extraDays: 300);
         former.IssuesUntil = next.IssuesUntil = DateTimeOffset.UtcNow.AddDays(200);
@@ -283,7 +283,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     /// <summary>Each letter is a member's certificate: A and B are self-signed and trusted, c and d chain to one trusted root.</summary>
     [Theory]
     [InlineData("AAA", false), InlineData("AB", false), InlineData("ABB", true), InlineData("cdd", false), InlineData("Ac", true)]
-    public void Members_may_depend_on_one_authority_or_each_on_its_own_certificate(string letters, bool differ)
+    public void Member_certificates_agree_if_they_share_one_trust_anchor_or_are_each_self_signed(string letters, bool differ)
     {
         using Certificates root = new("CN=root"), c = new("CN=c", root), d = new("CN=d", root);
         var keys = new Dictionary<char, string> { ['A'] = Certificates.SelfSignedPem(365), ['B'] = Certificates.SelfSignedPem(365) };
@@ -326,7 +326,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_without_a_host_in_its_own_line_keeps_the_certificate_for_that_in_the_member_list()
+    public async Task A_member_with_a_wildcard_host_checks_a_new_certificate_against_its_listed_host()
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         _operator[3].OwnHost = "0.0.0.0";
@@ -342,7 +342,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_trust_store_with_only_the_own_certificate_is_not_used()
+    public async Task A_new_trust_store_that_would_reject_the_other_members_is_not_loaded()
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         foreach (var machine in Three)
@@ -357,7 +357,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_new_authority_on_one_member_does_not_pass_as_a_planned_change()
+    public async Task A_certificate_from_a_CA_that_only_one_member_trusts_blocks_restarts_even_during_a_rotation()
     {
         using Certificates issuer = new(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) },
             other = new("CN=other", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
@@ -375,7 +375,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_new_certificates_come_together_with_the_removal_of_the_old_authority()
+    public async Task New_certificates_are_accepted_in_the_same_reload_that_removes_the_old_CA()
     {
         using Certificates old = new(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) },
             next = new("CN=next", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
@@ -401,7 +401,7 @@ public sealed class DisagreementTests : IAsyncDisposable
 
     [Theory]
     [InlineData("key"), InlineData("another")]
-    public async Task A_certificate_for_clients_that_only_a_restart_would_read_is_checked(string file)
+    public async Task Status_checks_a_client_port_certificate_that_only_a_restart_would_load(string file)
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         _operator[3].ChecksRestart = true;
@@ -419,7 +419,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task One_member_starts_with_a_certificate_for_clients_from_a_wrong_authority()
+    public async Task Status_reports_a_member_whose_client_port_certificate_has_a_different_CA()
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         using var other = new Certificates("CN=other", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
@@ -435,7 +435,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Another_secret_on_one_member_does_not_pass_as_a_planned_change()
+    public async Task An_unshared_peer_secret_blocks_restarts_even_during_a_rotation()
     {
         foreach (var machine in Three)
         {
@@ -464,7 +464,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_first_status_after_a_file_has_changed_says_that_it_cannot_be_used()
+    public async Task Status_immediately_reports_a_key_store_that_has_become_invalid()
     {
         var machine = _operator[1];
         machine.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
@@ -481,7 +481,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [InlineData("sessionRequireClientSASLAuth=true"), InlineData("ssl.clientAuth=want"), InlineData("ssl.crl=true")]
     [InlineData("ssl.enabledProtocols=TLSv1.3"), InlineData("clientPort=0"), InlineData("kerberos.removeRealmFromPrincipal=true")]
     [InlineData("quorate.rollbackWindowEnd=2200-01-01"), InlineData("allowSaslFailedClients=true"), InlineData("enforceQuota=true")]
-    public void A_protective_key_counts_and_others_do_not(string line)
+    public void Only_security_and_safety_settings_must_match_across_members(string line)
     {
         MemberStatus[] members = [Member(1, ""), Member(2, "snapCount=5000\nquorate.priority=3\nreadonlymode.enabled=true")];
         Assert.Empty(SettingRules.Differences(members));

@@ -14,7 +14,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Fact]
-    public async Task With_TLS_the_founders_lose_their_disks_and_their_lines_lack_a_newer_member()
+    public async Task With_TLS_wiped_founders_report_a_later_member_as_an_unknown_server()
     {
         UseTls();
         await _operator.SetUp();
@@ -29,7 +29,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public async Task A_server_of_the_former_ensemble_calls_only_some_members(bool usesTls)
+    public async Task Status_reports_a_server_of_a_previous_cluster_that_contacts_only_other_members(bool usesTls)
     {
         if (usesTls)
             UseTls();
@@ -47,7 +47,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task With_TLS_a_member_is_called_only_by_one_whose_addition_it_has_missed()
+    public async Task With_TLS_a_member_that_missed_an_addition_reports_an_unknown_server_and_advises_no_restore()
     {
         UseTls();
         await _operator.SetUp();
@@ -63,7 +63,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_new_server_has_a_certificate_of_another_authority()
+    public async Task Members_add_rejects_a_certificate_from_an_untrusted_CA()
     {
         UseTls();
         await _operator.SetUp();
@@ -76,7 +76,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 
     [Theory]
     [InlineData(0, 2, 0), InlineData(1, 3, 1), InlineData(2, 0, 2), InlineData(3, 1, 3), InlineData(2, 3, 1), InlineData(1, 0, 2)]
-    public async Task A_step_to_TLS_or_back_is_skipped(int from, int to, int ofFirstMember)
+    public async Task Status_reports_a_skipped_step_when_enabling_or_disabling_peer_TLS(int from, int to, int ofFirstMember)
     {
         UseTls();
         foreach (var machine in Three)
@@ -93,7 +93,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Each_restart_on_the_way_to_TLS_and_back_passes_the_gate()
+    public async Task Status_allows_each_rolling_restart_when_enabling_and_disabling_peer_TLS()
     {
         UseTls();
         foreach (var machine in Three)
@@ -115,7 +115,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     [Theory]
     [InlineData("ssl.quorum.enabledProtocols", "TLSv1.2", "TLSv1.3")]
     [InlineData("ssl.quorum.ciphersuites", "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384")]
-    public async Task The_old_value_is_removed_before_all_members_allow_the_new_one(string key, string old, string next)
+    public async Task Status_reports_dropping_a_TLS_version_or_cipher_that_other_members_still_need(string key, string old, string next)
     {
         UseTls();
         foreach (var machine in Three)
@@ -129,7 +129,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 
     [Theory]
     [InlineData("key", "file-not-in-use"), InlineData("other file", "restart-would-fail")]
-    public async Task Only_the_other_members_check_the_host_of_a_new_certificate(string file, string code)
+    public async Task A_wrong_host_in_a_new_certificate_is_reported_even_if_only_the_other_members_verify_hosts(string file, string code)
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         UseTls(issuer);
@@ -146,7 +146,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Each_step_away_from_an_authority_that_expires_soon_passes_the_gate()
+    public async Task Status_passes_while_rotating_an_expiring_CA()
     {
         using Certificates old = new(), next = new("CN=next", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         UseTls(old);
@@ -177,7 +177,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 
     [Theory]
     [InlineData("its disk is full or failing"), InlineData("and this member disagree on skipACL")]
-    public async Task With_TLS_a_new_server_shows_only_after_the_change_that_it_is_unfit(string reason)
+    public async Task With_TLS_members_add_rolls_back_when_the_new_server_turns_out_to_be_unfit(string reason)
     {
         UseTls();
         await _operator.SetUp();

@@ -8,7 +8,7 @@ public sealed class MissingMemberTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Fact]
-    public async Task A_member_is_not_started()
+    public async Task Status_advises_starting_a_member_that_is_not_running()
     {
         await _operator[1].Start();
         await _operator[2].Start();

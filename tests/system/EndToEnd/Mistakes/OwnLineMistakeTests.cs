@@ -13,7 +13,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
     [Theory]
     [InlineData("127.0.0.1", "127.0.0.1", "restart-wrong-line")]
     [InlineData("0.0.0.0", "0.0.0.0", "restart-moves-port"), InlineData("127.0.0.1", "[::]", "restart-moves-port")]
-    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change(string from, string to, string code)
+    public async Task Changing_a_members_own_peer_port_fails_status_unless_declared_as_changing(string from, string to, string code)
     {
         (_operator[1].OwnHost, _operator[1].ChecksRestart) = (from, true);
         await _operator.SetUp();
@@ -35,7 +35,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_member_list_keeps_the_plain_port_of_a_member_that_now_has_only_TLS()
+    public async Task Status_reports_a_stale_plaintext_port_in_the_member_list_after_a_switch_to_TLS_only()
     {
         await _operator.SetUp();
         await _operator.Reconfigure(at: 1, _operator[3].Line);
@@ -52,7 +52,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
     /// <summary>The running server also answers on 127.0.0.2, so probing the new address alone would find nothing wrong.</summary>
     [Theory]
     [InlineData(1, "127.0.0.1", "true"), InlineData(3, "127.0.0.1", "true"), InlineData(3, "0.0.0.0", "false")]
-    public async Task A_peer_port_that_would_keep_only_an_unused_address_is_reported(int id, string host, string listensOnAll)
+    public async Task Status_reports_narrowing_the_peer_listener_to_an_address_that_no_member_uses(int id, string host, string listensOnAll)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs 127.0.0.2");
         var machine = _operator[id];

@@ -15,7 +15,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Fact]
-    public async Task Two_members_are_stopped()
+    public async Task Status_advises_starting_two_stopped_members()
     {
         await _operator[2].Stop();
         await _operator[3].Stop();
@@ -23,7 +23,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_command_on_znodes_uses_the_folder_of_a_member_without_a_majority()
+    public async Task A_znode_command_on_a_member_without_a_quorum_points_to_quorate_status()
     {
         await _operator[2].Stop();
         await _operator[3].Stop();
@@ -42,7 +42,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_member_has_another_secret(int at)
+    public async Task Status_reports_a_peer_secret_mismatch_first(int at)
     {
         _operator[3].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[3].Start();
@@ -56,7 +56,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [InlineData("journal-*")]
     [InlineData("quorate.lock")]
     [InlineData("quorate.journal-id")]
-    public async Task A_file_of_a_running_member_is_moved(string name)
+    public async Task Status_reports_a_data_file_that_is_moved_while_its_member_runs(string name)
     {
         var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["moved"]);
         File.Move(path, elsewhere);
@@ -69,7 +69,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData("superblock")]
     [InlineData("journal-*")]
-    public async Task A_file_of_a_running_member_is_replaced_by_a_copy(string name)
+    public async Task Status_reports_a_data_file_that_is_replaced_by_a_copy_while_its_member_runs(string name)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells the identity of a file");
         var (path, copy) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["copy"]);
@@ -85,7 +85,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     [Theory]
     [InlineData("superblock"), InlineData("journal-*")]
-    public async Task A_file_of_a_running_member_is_emptied(string name)
+    public async Task Status_reports_a_data_file_that_is_truncated_while_its_member_runs(string name)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a file that two programs can write");
         var path = Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!;
@@ -97,7 +97,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     [Theory]
     [InlineData("quorate.journal-id", ""), InlineData("quorate.journal-id", "another"), InlineData("quorate.journal-folder", "another\n.")]
-    public async Task The_id_of_the_journal_of_a_running_member_is_overwritten(string name, string text)
+    public async Task Status_reports_an_overwritten_journal_id(string name, string text)
     {
         var record = Path.Combine(_operator[3].Data, "quorate.journal-folder");
         File.WriteAllText(Path.Combine(_operator[3].Data, name), text);
@@ -110,7 +110,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData("0.0.0.0", true), InlineData(null, true), InlineData("127.0.0.9", true)]
     [InlineData("127.0.0.8", false), InlineData("localhost", false)]
-    public void A_port_moves_to_a_host_on_which_another_process_has_it(string? host, bool isTaken)
+    public void The_port_check_detects_another_process_on_the_new_bind_address(string? host, bool isTaken)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux has further loopback addresses");
         ListenAddress held = new("127.0.0.1", ServerProcess.FreePort(), "clientPort"), next = held with { Host = host };
@@ -122,7 +122,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     [Theory]
     [InlineData(3), InlineData(4)]
-    public async Task A_machine_runs_alone_once_before_it_gets_the_lines_of_the_ensemble(int id)
+    public async Task A_server_that_once_ran_standalone_reports_mixed_clusters_until_it_is_wiped(int id)
     {
         var (machine, lines) = (_operator[id], _operator[id].Lines);
         await machine.Empty();
@@ -139,7 +139,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_snapshot_of_a_running_member_is_moved_behind_a_link()
+    public async Task Status_reports_a_snapshot_that_was_replaced_by_a_symlink()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "links need no privilege on Linux");
         await _operator[3].Start();   // the stop writes a snapshot
@@ -151,7 +151,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_socket_of_a_running_member_is_deleted()
+    public async Task A_deleted_control_socket_is_recreated()
     {
         File.Delete(Path.Combine(_operator[3].Data, "quorate.sock"));
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[3], "status")).Code == 0);
@@ -160,7 +160,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     /// <summary>After umount -l, the data directory is empty if it was the mount point, and missing if it was below it.</summary>
     [Fact]
-    public async Task The_folder_of_a_running_member_is_unmounted()
+    public async Task Status_reports_an_unmounted_data_directory()
     {
         var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["volume"]);
         Directory.Move(data, elsewhere);
@@ -176,7 +176,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_commands_name_a_moved_folder_and_do_not_rely_on_its_member()
+    public async Task A_member_whose_data_directory_was_moved_does_not_count_as_healthy()
     {
         var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["moved"]);
         Directory.Move(data, elsewhere);
@@ -197,7 +197,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     /// <summary>Member 1 redials only every 2 s, so its last connection attempt predates member 3's restart.</summary>
     [Fact]
-    public async Task The_first_status_does_not_advise_to_start_a_member_that_has_started_without_its_secret()
+    public async Task Status_does_not_call_a_member_unreachable_right_after_it_starts_without_its_secret()
     {
         await _operator[3].Stop();
         await _operator.Finds(at: 1, "member-unreachable", member: 3);
@@ -212,7 +212,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_myid_of_a_running_member_is_deleted_or_changed()
+    public async Task Status_reports_a_deleted_or_changed_myid()
     {
         foreach (var text in (string?[])[null, "2"])
         {
@@ -224,7 +224,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_volume_of_a_member_is_not_mounted()
+    public async Task Status_advises_mounting_a_members_missing_volume()
     {
         _operator[3].Data = Directory.CreateDirectory(_operator[3].Files["mount point"]).FullName;
         _operator[3].MyId = "3";
@@ -233,7 +233,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_is_moved_to_another_address_that_only_its_own_line_has()
+    public async Task Status_reports_a_moved_member_whose_new_address_is_only_in_its_own_config()
     {
         await _operator[3].Stop();
         _operator[4].Data = _operator[3].Data;
@@ -246,7 +246,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_long_setting_hides_no_difference()
+    public async Task A_very_long_setting_does_not_hide_other_setting_mismatches()
     {
         _operator[3].Settings["ensembleAuthName"] = new('x', 20_000);
         _operator[3].Settings["skipACL"] = "yes";
@@ -256,7 +256,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     /// <summary>A relay in front of member 1 acts as the firewall. The other members connect through it.</summary>
     [Fact]
-    public async Task A_firewall_begins_to_drop_new_connections()
+    public async Task Status_detects_a_firewall_that_drops_only_new_connections()
     {
         var (cancel, drops) = (TestContext.Current.CancellationToken, false);
         using var relay = new TcpListener(IPAddress.Loopback, 0);
@@ -303,7 +303,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_volumes_of_two_members_are_not_mounted()
+    public async Task Status_advises_mounting_when_two_members_start_on_empty_mount_points()
     {
         foreach (var machine in new[] { _operator[2], _operator[3] })
         {
@@ -320,7 +320,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_volume_that_was_replaced_is_mounted_again()
+    public async Task A_member_started_on_its_replaced_volume_does_not_serve_until_the_current_one_is_mounted()
     {
         await _operator[3].Stop();
         var (present, former) = (_operator[3].Data, _operator[3].Files["former"]);
@@ -339,7 +339,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_superblock_is_deleted()
+    public async Task A_member_without_its_superblock_is_told_to_wipe_its_data_and_be_replaced()
     {
         await _operator[3].Stop();
         File.Delete(Path.Combine(_operator[3].Data, "superblock"));
@@ -348,7 +348,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_data_folder_is_lost_and_the_journal_in_another_folder_is_left()
+    public async Task A_member_that_lost_its_dataDir_is_told_to_empty_its_dataLogDir_too()
     {
         _operator[3].Settings["dataLogDir"] = _operator[3].Files["journal"];
         await _operator[3].Stop();
@@ -361,7 +361,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_data_folder_is_not_mounted_but_that_of_the_journal_is()
+    public async Task A_member_with_a_journal_but_an_unmounted_dataDir_is_told_to_mount_it()
     {
         await _operator[3].Stop();
         var journal = _operator[3].Settings["dataLogDir"] = Directory.CreateDirectory(_operator[3].Files["journal"]).FullName;
@@ -379,7 +379,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(3, true)]
-    public async Task The_configuration_has_lost_the_lines_of_the_others(int at, bool keepsOwnLine)
+    public async Task A_member_whose_config_lost_the_other_server_lines_is_told_to_restore_them(int at, bool keepsOwnLine)
     {
         _operator[at].Lines = keepsOwnLine ? [at] : [];
         await _operator[at].Start().WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken);
@@ -406,7 +406,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_myid_of_a_member_is_changed()
+    public async Task A_member_restarted_with_a_wrong_myid_is_told_to_correct_it()
     {
         _operator[3].MyId = "2";
         await _operator[3].Start();
@@ -414,7 +414,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Two_members_have_the_data_of_each_other()
+    public async Task Members_with_swapped_data_directories_are_told_to_swap_them_back()
     {
         await Exchange();
         Assert.Contains("delete nothing: stop both and swap their data directories", _operator[2].Refusal, StringComparison.Ordinal);
@@ -434,7 +434,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_data_folder_of_another_member_is_copied()
+    public async Task A_member_with_a_copy_of_another_members_data_is_wiped_and_replaced()
     {
         await CopyToThird(_operator[2]);
         await _operator[2].Start();
@@ -444,7 +444,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     /// <summary>In the copy's configuration, server.2 has an address that belongs to a different machine.</summary>
     [Fact]
-    public async Task The_data_folder_of_a_member_that_is_down_is_copied_with_its_myid()
+    public async Task A_copy_of_a_stopped_members_data_and_myid_does_not_start_on_the_wrong_machine()
     {
         await CopyToThird(_operator[2]);
         (_operator[3].MyId, _operator[3].OwnHost) = ("2", "203.0.113.2");
@@ -457,14 +457,14 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_new_disk_has_the_myid_of_a_member_that_is_down()
+    public async Task Status_advice_corrects_a_new_disk_with_the_myid_of_a_stopped_member()
     {
         await StartThirdAsSecond();
         await _operator.Recovers(at: 1, "write myid", "start", "replace");
     }
 
     [Fact]
-    public async Task A_new_disk_has_the_myid_of_a_member_that_returns()
+    public async Task Status_advice_corrects_a_duplicate_myid_after_the_real_member_returns()
     {
         await StartThirdAsSecond();
         await _operator[2].Start();
@@ -475,7 +475,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_member_has_the_data_of_another_ensemble(int at)
+    public async Task A_member_with_another_clusters_data_is_wiped_and_replaced(int at)
     {
         await using (var other = new LiteralOperator())
         {
@@ -488,7 +488,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_of_another_ensemble_connects_while_the_one_with_its_id_is_stopped()
+    public async Task A_foreign_server_with_a_stopped_members_id_is_reported_as_misplaced()
     {
         await using var other = new LiteralOperator();
         await other.SetUp();
@@ -503,7 +503,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_emptied_majority_forms_a_new_ensemble_beside_a_member_that_its_lines_lack()
+    public async Task Status_reports_mixed_clusters_when_a_wiped_majority_starts_over_without_a_later_member()
     {
         await _operator[4].Start();
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);

@@ -17,7 +17,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     [InlineData("server.3")]
     [InlineData("7")]
     [InlineData("2")]
-    public async Task The_file_myid_is_missing_or_wrong(string? myId)
+    public async Task A_missing_or_wrong_myid_is_fixed_by_following_the_advice(string? myId)
     {
         _operator[3].MyId = myId;
         await _operator.StartThree();
@@ -25,7 +25,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_server_is_emptied_before_the_ensemble_has_formed()
+    public async Task The_cluster_forms_even_if_a_server_is_wiped_during_bootstrap()
     {
         await _operator[1].Start();
         await _operator[2].Start();
@@ -42,7 +42,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_server_that_ran_alone_is_emptied_after_the_others_have_copied_its_data()
+    public async Task Joiners_that_copied_a_standalone_server_stay_non_members_after_it_is_wiped()
     {
         _operator[1].Lines = [1];
         await _operator[1].Start();
@@ -65,7 +65,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_machines_are_clones_of_one_on_which_a_server_has_started()
+    public async Task Cloned_data_directories_are_reported_until_their_members_are_replaced()
     {
         await _operator[1].Start();
         await _operator.Finds(at: 1, "no-ensemble");
@@ -92,7 +92,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_has_no_secret()
+    public async Task A_missing_peer_secret_is_fixed_by_following_the_advice()
     {
         _operator[3].Settings.Remove(MemberMachine.SecretKey);
         await _operator.StartThree();
@@ -100,7 +100,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_has_other_server_lines()
+    public async Task Mismatched_server_lines_are_fixed_by_following_the_advice()
     {
         _operator[3].Lines = [1, 2, 3, 4];
         await _operator.StartThree();
@@ -108,7 +108,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Only_one_member_uses_TLS()
+    public async Task Peer_TLS_on_only_one_member_is_fixed_by_following_the_advice()
     {
         using var authority = new Certificates();
         using var certificate = authority.Issue("CN=member");
@@ -121,7 +121,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_server_with_a_good_certificate_is_not_added()
+    public async Task A_non_member_with_a_valid_certificate_is_told_to_run_members_add()
     {
         using var authority = new Certificates();
         for (var id = 1; id <= 4; id++)
@@ -140,7 +140,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_has_run_alone_before()
+    public async Task A_founder_with_standalone_data_is_told_to_wipe_it()
     {
         _operator[3].Lines = [];
         await _operator[3].Start();
@@ -152,7 +152,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     [Theory]
     [InlineData("clientPort")]
     [InlineData("secureClientPort")]
-    public async Task A_server_is_added_where_the_lines_have_no_client_ports(string key)
+    public async Task Members_add_works_when_server_lines_have_no_client_ports(string key)
     {
         for (var id = 1; id <= 4; id++)
         {
@@ -175,7 +175,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_certificate_of_another_member_expires_soon()
+    public async Task Status_reports_another_members_expiring_certificate()
     {
         for (var id = 1; id <= 3; id++)
         {
@@ -203,7 +203,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     [Theory]
     [InlineData(".")]
     [InlineData("journal-*")]
-    public async Task Another_user_has_touched_the_data_folder(string files)
+    public async Task The_startup_error_for_wrong_file_permissions_gives_a_command_that_fixes_them(string files)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "setpriv takes the privileges of root away");
         var cancel = TestContext.Current.CancellationToken;

@@ -15,7 +15,7 @@ public sealed class SingleServerMistakeTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void The_folders_for_data_and_journal_are_swapped()
+    public void Swapped_dataDir_and_dataLogDir_are_rejected()
     {
         var (data, journal) = (_folder["data"], _folder["journal"]);
         new DataFolder(data, journal).Dispose();
@@ -28,7 +28,7 @@ public sealed class SingleServerMistakeTests : IDisposable
     [Theory]
     [InlineData("volume/data/data", "volume/data"), InlineData("volume", "volume/data")]
     [InlineData("volume/data/old", "volume/old"), InlineData("volume", "elsewhere")]
-    public void The_data_are_one_folder_too_deep_or_too_high(string found, string movedTo)
+    public void Startup_detects_data_one_level_above_or_below_dataDir(string found, string movedTo)
     {
         var data = _folder["volume/data"];
         Array.ForEach([found, movedTo], it => Directory.CreateDirectory(_folder[it]));
@@ -41,7 +41,7 @@ public sealed class SingleServerMistakeTests : IDisposable
 
     [Theory]
     [InlineData("my data"), InlineData("it's $HOME; `id` \"a\" * \\ !")]
-    public async Task A_shell_runs_the_advice_for_a_missing_myid_in_any_folder(string name)
+    public async Task The_suggested_command_for_a_missing_myid_quotes_its_path_for_the_shell(string name)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs sh");
         var data = Directory.CreateDirectory(_folder[name]).FullName;
@@ -66,7 +66,7 @@ public sealed class SingleServerMistakeTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_server_is_stopped_while_it_starts()
+    public async Task SIGTERM_during_startup_exits_cleanly()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs signals");
         var config = _folder.Write(
@@ -79,12 +79,12 @@ public sealed class SingleServerMistakeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_command_gets_a_configuration_whose_folder_has_a_null_character() => Assert.Contains(
+    public async Task A_dataDir_with_a_null_character_is_rejected() => Assert.Contains(
         "a directory path", (await QuorateProcess.Run(Cancel, "inspect", _folder.Write("zoo.cfg", @"dataDir=a\u0000"))).Errors,
         StringComparison.Ordinal);
 
     [Fact]
-    public void A_folder_is_named_as_the_configuration() => Assert.Contains(
+    public void A_directory_given_as_the_config_file_is_rejected() => Assert.Contains(
         "Specify a file", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile(_folder.Path)).Message,
             StringComparison.Ordinal);
 }

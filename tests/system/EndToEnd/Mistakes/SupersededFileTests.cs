@@ -39,7 +39,7 @@ public sealed class SupersededFileTests : IAsyncLifetime
 
     [Theory]
     [InlineData("ssl."), InlineData("ssl.quorum.")]
-    public async Task The_key_stores_of_all_members_get_a_new_password(string prefix)
+    public async Task Key_store_passwords_can_be_changed_with_a_rolling_restart(string prefix)
     {
         foreach (var machine in Three)
         {
@@ -55,7 +55,7 @@ public sealed class SupersededFileTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task All_files_of_a_member_move()
+    public async Task A_members_credential_files_can_be_moved_with_a_restart()
     {
         var machine = _operator[3];
         foreach (var (key, path) in machine.Settings.Where(static it => File.Exists(it.Value)).ToArray())
@@ -68,7 +68,7 @@ public sealed class SupersededFileTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_certificate_that_expires_soon_gets_a_successor_under_another_name()
+    public async Task An_expiring_certificate_can_be_replaced_by_one_at_a_new_path()
     {
         var (machine, successor) = (_operator[3], WriteKey(_operator[3], "successor", _issuer));
         _issuer.IssuesUntil = DateTimeOffset.UtcNow.AddDays(5);

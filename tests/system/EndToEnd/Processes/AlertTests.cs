@@ -101,7 +101,7 @@ public sealed partial class AlertTests
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task Budgets_that_are_nearly_full_fire_alerts_and_are_notes_in_a_green_status()
+    public async Task Nearly_full_memory_budgets_fire_alerts_but_are_only_notes_in_status()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedPrometheus();
@@ -139,7 +139,7 @@ public sealed partial class AlertTests
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task All_other_alerts_fire_at_a_server_with_all_troubles()
+    public async Task All_single_server_alerts_fire()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedPrometheus();

@@ -58,7 +58,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task A_voter_restarts_without_its_line_and_without_myid_and_the_file_changes_roles_but_no_addresses()
+    public async Task A_voter_restarts_without_its_line_or_myid_and_the_members_file_changes_roles_but_not_addresses()
     {
         var cancel = TestContext.Current.CancellationToken;
         WriteCertificates();

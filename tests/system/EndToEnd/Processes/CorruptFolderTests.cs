@@ -7,7 +7,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 public sealed class CorruptFolderTests
 {
     [Fact(Timeout = 300_000)]
-    public async Task The_files_are_set_aside_can_be_restored_and_are_deleted_after_the_repair()
+    public async Task Corrupt_files_are_set_aside_can_be_restored_and_are_deleted_after_the_repair()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -43,7 +43,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_majority_without_tail_marks_continues_as_after_a_lost_majority()
+    public async Task A_cluster_that_lost_its_tail_marks_is_recovered_by_the_lost_majority_procedure()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -74,7 +74,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_single_server_without_its_newest_segment_continues_only_from_a_backup_of_the_rest()
+    public async Task A_single_server_that_lost_its_newest_segment_needs_an_unconfirmed_restore()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -129,7 +129,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Status_names_the_copy_and_its_whole_journal_is_restored_without_a_snapshot()
+    public async Task Status_reports_set_aside_files_and_their_journal_can_be_restored_despite_a_corrupt_snapshot()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -160,7 +160,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_start_without_enough_descriptors_ends_and_names_the_remedy()
+    public async Task Startup_without_enough_file_descriptors_fails_with_a_remedy()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no descriptors");
         var cancel = TestContext.Current.CancellationToken;
@@ -177,7 +177,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_start_without_enough_memory_ends_and_names_the_file_and_the_remedy()
+    public async Task Startup_without_enough_memory_fails_and_names_the_file_and_the_remedy()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>());

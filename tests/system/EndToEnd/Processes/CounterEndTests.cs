@@ -6,7 +6,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 public sealed class CounterEndTests
 {
     [Fact(Timeout = 300_000)]
-    public async Task A_shared_counter_loses_no_addition_and_a_sequential_create_names_the_cause()
+    public async Task A_shared_counter_survives_version_wraparound_and_an_exhausted_sequence_is_explained()
     {
         var cancel = TestContext.Current.CancellationToken;
         var snapshot = new SnapshotFile();

@@ -18,7 +18,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact(Timeout = 300_000)]
-    public async Task A_program_stops_and_is_a_candidate_again()
+    public async Task A_partitioned_leader_stops_working_and_leads_again_after_reconnecting()
     {
         await using (var client = await QuorateSession.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
             await client.EnsureExistsAsync("/batch/done", Cancel);
@@ -57,7 +57,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_sample_stops_and_is_a_candidate_again()
+    public async Task A_partitioned_candidate_process_is_fenced_and_leads_again_after_reconnecting()
     {
         using var wire = new CuttableConnection(_server.Port);
         using var first = new ElectionCopy($"127.0.0.1:{wire.Port}", "copy-1");

@@ -21,7 +21,7 @@ public sealed class DescriptorTests
     [Theory(Timeout = 300_000)]
     [InlineData(null, 64)]
     [InlineData("100", 100)]
-    public async Task Silent_connections_leave_descriptors_for_new_segments_and_snapshots(string? setting, int reserved)
+    public async Task Idle_connections_leave_descriptors_for_new_segments_and_snapshots(string? setting, int reserved)
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no descriptors");
         var cancel = TestContext.Current.CancellationToken;
@@ -70,7 +70,7 @@ public sealed class DescriptorTests
 
     /// <summary>The connections queue up during SIGSTOP, so the server accepts them in one burst.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task A_burst_at_the_HTTP_port_does_not_end_the_server()
+    public async Task A_connection_burst_on_the_HTTP_port_does_not_crash_the_server()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems have short queues of connections");
         var (cancel, http) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());

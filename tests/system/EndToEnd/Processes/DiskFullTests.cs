@@ -68,7 +68,7 @@ public sealed class DiskFullTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_file_system_that_tells_no_size_does_not_count_as_full()
+    public async Task A_file_system_that_reports_no_size_does_not_count_as_full()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);
@@ -85,7 +85,7 @@ public sealed class DiskFullTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_advice_for_a_small_device_is_to_make_room_or_to_reserve_less()
+    public async Task Errors_on_a_small_device_advise_freeing_space_or_lowering_preAllocSize()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);
@@ -163,7 +163,7 @@ public sealed class DiskFullTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_backup_without_space_for_its_snapshot_needs_space_and_no_restart()
+    public async Task A_backup_that_fails_on_a_full_disk_succeeds_without_a_restart_once_space_is_freed()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);

@@ -11,7 +11,7 @@ public sealed class Dotnet11Tests
     [InlineData("*.StarvedPoolTests.*")]
     [InlineData("*.LeaseTokenTests.*")]
     [InlineData("*.DataCommandTests.Znodes_of_all_kinds_*")]
-    public async Task The_client_and_the_server_pass(string methods)
+    public async Task Client_and_server_tests_pass_on_dotnet_11(string methods)
     {
         Tools.NeedOpenSsl();
         var output = await Run(typeof(Dotnet11Tests).Assembly.Location, "-method", methods);
@@ -19,7 +19,7 @@ public sealed class Dotnet11Tests
     }
 
     [Fact]
-    public async Task The_chaos_tests_of_applications_are_skipped_by_name()
+    public async Task Application_chaos_tests_are_skipped_with_a_reason_on_dotnet_11()
     {
         var output = await Run(QuorateProcess.FileOf("tests/chaos", "Quorate.Tests.Chaos"));
         Assert.Matches(@"ShopTests\.\w+ \[SKIP\]\s+needs the runtime of \.NET 10", output);

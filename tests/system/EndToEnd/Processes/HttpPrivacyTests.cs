@@ -43,7 +43,7 @@ public sealed class HttpPrivacyTests
 
     [Theory]
     [InlineData("srvr"), InlineData("conf")]
-    public async Task The_status_shows_settings_only_with_the_word_conf(string word)
+    public async Task The_status_API_shows_settings_only_if_conf_is_whitelisted(string word)
     {
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder.Path, Cancel, options => options with
@@ -57,7 +57,7 @@ public sealed class HttpPrivacyTests
     }
 
     [Fact]
-    public async Task The_members_are_shown_only_while_every_client_may_read_their_list()
+    public async Task Members_are_shown_only_while_the_config_znode_is_world_readable()
     {
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(
@@ -71,7 +71,7 @@ public sealed class HttpPrivacyTests
     }
 
     [Fact]
-    public async Task An_open_port_shows_only_metrics_and_health_under_the_name_of_another_site()
+    public async Task An_unknown_Host_header_gets_only_metrics_and_health()
     {
         await using var server = await Start();
         foreach (var name in (string[])["192.0.2.1", "host1", "Quorate.example.com"])
@@ -83,7 +83,7 @@ public sealed class HttpPrivacyTests
     }
 
     [Fact]
-    public async Task Callers_that_do_not_read_cannot_fill_the_memory_with_pages()
+    public async Task Unread_HTTP_responses_cannot_exhaust_memory()
     {
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder.Path, Cancel, options => options with

@@ -31,7 +31,7 @@ public sealed class JournalFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_journal_in_the_data_folder_can_be_moved_with_it_and_out_of_it()
+    public async Task The_journal_can_move_with_the_data_directory_or_to_a_separate_dataLogDir()
     {
         using var folder = new TempFolder();
         var logs = folder["logs"];
@@ -60,7 +60,7 @@ public sealed class JournalFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_folder_of_a_journal_is_not_taken_for_a_corrupt_data_folder()
+    public async Task A_dataLogDir_is_not_mistaken_for_a_corrupt_data_directory()
     {
         using var folder = new TempFolder();
         var (logs, cancel) = (folder["logs"], TestContext.Current.CancellationToken);
@@ -78,7 +78,7 @@ public sealed class JournalFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Files_of_a_journal_that_are_linked_from_another_disk_are_to_be_moved_back()
+    public async Task A_symlinked_journal_segment_is_rejected_with_advice_to_move_it_back()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "links need a privilege");
         using var folder = new TempFolder();

@@ -34,7 +34,7 @@ public sealed class ManifestTests
     }
 
     [Fact]
-    public async Task Scaling_and_backups_restart_no_member_and_render_no_hook_that_a_tool_would_repeat()
+    public async Task Scaling_and_backups_keep_the_pod_template_unchanged_and_add_no_Helm_hook()
     {
         var three = await Manifest.Render("billing", "members=3", Cancel);
         var five = await Manifest.Render("billing", "members=5,backup.schedule=@daily", Cancel);
@@ -47,7 +47,7 @@ public sealed class ManifestTests
 
     /// <summary>tests/kubernetes cannot cover this, because its cluster has one node and does not enforce NetworkPolicy.</summary>
     [Fact]
-    public async Task Members_can_be_kept_on_different_nodes_and_strangers_from_their_peer_port()
+    public async Task The_chart_can_require_anti_affinity_and_restrict_the_peer_port_to_members()
     {
         var chart = await Manifest.Render(
             "quorate",
@@ -78,7 +78,7 @@ public sealed class ManifestTests
     [InlineData("clientTls.existingSecret=tls,clientTls.only=true", "2281", false)]
     [InlineData("clientTls.existingSecret=tls,clientTls.only=false", "2181 2281", true)]
     [InlineData(@"clientTls.existingSecret=tls,config.ssl\.clientAuth=none", "2281", true)]
-    public async Task A_secret_closes_the_plain_port_and_the_notes_say_what_is_open(string values, string ports, bool admitsStrangers)
+    public async Task Client_TLS_closes_the_plain_port_and_the_notes_warn_of_open_access(string values, string ports, bool admitsStrangers)
     {
         var chart = await Manifest.Render("quorate", values, Cancel);
         var notes = (await Manifest.Helm(Cancel, "install", "quorate", "chart", "--dry-run=client", "--set", values)).Split("NOTES:")[^1];
@@ -95,7 +95,7 @@ public sealed class ManifestTests
     [Theory]
     [InlineData("networkPolicy.enabled=true")]
     [InlineData("networkPolicy.enabled=true,networkPolicy.clients=null,networkPolicy.metrics=null")]
-    public async Task A_policy_without_lists_admits_only_the_namespace_of_the_release(string values)
+    public async Task A_default_NetworkPolicy_admits_only_the_release_namespace(string values)
     {
         var rules = Kind(await Manifest.Render("quorate", values, Cancel), "NetworkPolicy").Nodes("spec", "ingress");
 
@@ -104,7 +104,7 @@ public sealed class ManifestTests
     }
 
     [Fact]
-    public async Task The_values_for_production_keep_members_apart_and_admit_the_namespaces_with_the_labels_of_the_guide()
+    public async Task Production_values_require_anti_affinity_and_use_the_documented_namespace_labels()
     {
         var chart = Manifest.Parse(await Manifest.Helm(Cancel, "template", "quorate", "chart", "-f", "chart/values-production.yaml"));
         var guide = await File.ReadAllTextAsync(Path.Combine(Manifest.Folder, "chart", "README.md"), Cancel);
@@ -124,7 +124,7 @@ public sealed class ManifestTests
     [InlineData("members=3", "60")]
     [InlineData("config.tickTime=6000", "120")]
     [InlineData("config.MAX_SESSION_TIMEOUT=3000001", "3001")]
-    public async Task The_wait_of_a_restore_follows_the_longest_session_timeout(string values, string seconds)
+    public async Task The_restore_delay_is_derived_from_the_maximum_session_timeout(string values, string seconds)
     {
         var chart = await Manifest.Render("quorate", values, Cancel);
         var file = Kind(chart.Where(static document => document.Text("metadata", "name") == "quorate-members"), "ConfigMap");

@@ -17,7 +17,7 @@ public sealed class MemoryTests
     private static readonly Dictionary<string, string> Settings = new(ServerSettings.LongSessions) { ["jute.maxbuffer"] = "1200000" };
 
     [Fact(Timeout = 600_000)]
-    public async Task Data_beyond_the_memory_is_refused_and_reads_and_deletes_continue()
+    public async Task Writes_beyond_the_memory_budget_are_rejected_while_reads_and_deletes_continue()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new LimitedProcess(Settings, heap: Memory);
@@ -47,7 +47,7 @@ public sealed class MemoryTests
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task Watches_on_long_paths_are_refused_and_do_not_end_the_server()
+    public async Task Watches_that_exceed_the_memory_budget_are_rejected_without_a_crash()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new LimitedProcess(Settings, heap: Memory);
@@ -73,7 +73,7 @@ public sealed class MemoryTests
     [Theory(Timeout = 600_000)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Clients_that_do_not_read_or_do_not_complete_their_requests_disturb_no_other(bool reads)
+    public async Task Unread_replies_and_incomplete_requests_do_not_affect_other_clients(bool reads)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new LimitedProcess(Settings, heap: Memory);

@@ -11,7 +11,7 @@ public sealed class RollingSettingTests
     private static readonly byte[] s_big = new byte[3 << 20];
 
     [Fact(Timeout = 300_000)]
-    public async Task A_larger_maxbuffer_refuses_single_requests_until_all_members_have_it()
+    public async Task Large_requests_are_rejected_until_all_members_have_the_larger_maxbuffer()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate();

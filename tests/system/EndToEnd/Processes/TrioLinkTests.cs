@@ -13,7 +13,7 @@ public sealed class TrioLinkTests
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_isolated_leader_acknowledges_nothing_and_its_client_is_answered_by_the_next(bool inNamespaces)
+    public async Task An_isolated_leader_acknowledges_nothing_and_its_pending_requests_complete_after_healing(bool inNamespaces)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OnLinks(inNamespaces);

@@ -8,7 +8,7 @@ public sealed class TrioTransferTests
     private const int Reconfig = 16;
 
     [Fact(Timeout = 300_000)]
-    public async Task A_leader_that_becomes_the_only_voter_while_it_stops_stops_in_order()
+    public async Task A_leader_that_becomes_the_only_voter_during_shutdown_exits_cleanly()
     {
         var cancel = TestContext.Current.CancellationToken;
         // The leader must not step down while the disks of the others hang, however long that takes.

@@ -12,7 +12,7 @@ public sealed class ZooKeeperFenceTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_leadership_at_a_follower_without_a_leader_ends_by_the_clients_clock()
+    public async Task A_lease_held_through_a_leaderless_ZooKeeper_follower_expires_by_the_clients_clock()
     {
         Tools.NeedZooKeeper();
         await using var trio = Trio.OfZooKeeper();

@@ -9,7 +9,7 @@ public sealed class RealTimeTests
     [InlineData(0, false)]
     [InlineData(400, false)]
     [InlineData(2000, true)]
-    public void A_difference_counts_unless_the_replay_was_late(int lateMilliseconds, bool isPlayedAgain)
+    public void A_mismatch_is_reported_unless_the_replay_lagged(int lateMilliseconds, bool isPlayedAgain)
     {
         var transcript = TranscriptFiles.Load("create_basic");
         var target = new WrongAtFirst(transcript, TimeSpan.FromMilliseconds(lateMilliseconds));
