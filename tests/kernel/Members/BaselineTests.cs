@@ -48,6 +48,38 @@ public sealed class BaselineTests
         CloseSessionAndCheckBaseline(member: 1);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_leader_ends_the_transfer_to_a_connected_but_silent_receiver_and_starts_another_when_it_responds(bool restarts)
+    {
+        BeginTransfer(znodeBytes: 50_000);
+        if (restarts)
+        {
+            SendRestToHungDisk();
+            _world.End(3, keeps: null);
+            _world[3].HungFiles = [];
+            _world.Restart(3);
+        }
+        _world.Isolate(3);
+        TakeSnapshot();
+        CloseSessionAndCheckBaseline(member: 1);
+
+        _world.Heal();
+        _world.Run(4 * _world.Settings.ElectionTimeout);
+        Assert.Equal(_world[1].Server.LogEnd, _world[3].Server.LogEnd);
+    }
+
+    [Fact]
+    public void A_leader_keeps_the_transfer_to_a_silent_receiver_that_may_be_loading_the_snapshot()
+    {
+        BeginTransfer(znodeBytes: 10_000);
+        SendRestToHungDisk();
+        _world.Isolate(3);
+        _world.Run(2 * FollowerCatchUp.ResumeTimeout);
+        Assert.True(_world[1].Server.Raft.AwaitsSnapshot(new(3)));
+    }
+
     [Fact]
     public void A_follower_deletes_a_snapshot_that_it_rejects_while_writes_are_in_flight()
     {
@@ -94,6 +126,12 @@ public sealed class BaselineTests
         _world.Restart(3);
         while (!HasLogged("Receiving a snapshot"))
             _world.Deliver(RunUntilSnapshotIsSent());
+    }
+
+    private void SendRestToHungDisk()
+    {
+        _world[3].HungFiles = [DiskFileKind.Snapshot];
+        _world.Settle();
     }
 
     private bool HasLogged(string text) => _log.Exists(line => line.Contains(text, StringComparison.Ordinal));
