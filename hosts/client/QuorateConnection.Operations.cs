@@ -64,13 +64,13 @@ public sealed partial class QuorateConnection
             }
             catch (Exception ended) when (ended is SessionExpiredException or ObjectDisposedException)
             {
-                // A write that may have been carried out ends with UnknownOutcomeException, so no write is repeated.
+                // Retrying is safe: a write that may have been applied throws UnknownOutcomeException, which is not caught here.
                 await session.Ended.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
             }
         }
     }
 
-    /// <summary>Waits for a session until the request times out. A write that does so takes the other waiting writes with it.</summary>
+    /// <summary>Waits for a session until the request times out. If a write times out, all other waiting writes fail too.</summary>
     private async Task<QuorateSession> WaitForSession(OpCode op, string? path, Instant calledAt, CancellationToken cancellationToken)
     {
         var isWrite = Operations.Changes(op);

@@ -27,7 +27,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     private Task? _loop;
     private bool _isDisposed;
 
-    /// <summary>A session, and a signal for the next one. A link would let a slow reader retain all later sessions.</summary>
+    /// <summary>
+    /// A session, and a signal for the next one. Nodes are not linked, so that a slow reader does not keep all later sessions in memory.
+    /// </summary>
     private sealed record SessionNode(QuorateSession? Session)
     {
         public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -79,7 +81,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// </summary>
     public QuorateSession? Current => Volatile.Read(ref _latest).Session;
 
-    /// <summary>Receives the warning about a leader that has returned early, if a host has a logger for it.</summary>
+    /// <summary>Logs the warning that a leader callback returned before it was cancelled; null if the host has no logger.</summary>
     internal Action<string>? LeaderReturnedEarly { get; set; }
 
     /// <summary>Gets the clock and timers that the sessions use.</summary>
@@ -91,7 +93,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>Why the last connection to a server failed, as a sentence; empty if none has failed.</summary>
     internal string LastFault => _lastFault.TrimStart();
 
-    /// <summary>The application's callbacks, also for services built on this connection.</summary>
+    /// <summary>Invokes application callbacks and reports their exceptions. Recipes built on this connection use it too.</summary>
     internal Callbacks Callbacks { get; }
 
     internal QuorateOptions Options { get; }

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-// The end of a session from outside, by another process than its owner.
+// Closing a session on behalf of another process.
 public sealed partial class QuorateSession
 {
     /// <summary>The 16-byte session password. Any client that knows the session ID and password can resume or close the session.</summary>

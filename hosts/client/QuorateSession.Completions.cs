@@ -44,7 +44,9 @@ public sealed partial class QuorateSession : ICompletionOwner
         _countedState = state;
     }
 
-    /// <summary>Reports state changes in order, one at a time. The thread that has begun also reports those of other threads.</summary>
+    /// <summary>
+    /// Reports state changes in order, one at a time. A thread that is already reporting also drains the changes that other threads queue.
+    /// </summary>
     private void ReportStates()
     {
         while (!_stateChanges.IsEmpty && Interlocked.Exchange(ref _isReportingStates, 1) == 0)

@@ -76,8 +76,8 @@ public sealed partial class QuorateSession
         _effects);
 
     /// <summary>
-    /// Withdraws the requests that wait for a connection, and that nobody wants any more. This must precede the answer to a handshake,
-    /// which would send them. Other calls only free their room. A search at each cancellation would take quadratic time.
+    /// Withdraws cancelled requests that are still queued for a connection. This must run before a handshake response is processed, which
+    /// would send them; at other times it only frees queue capacity. Scanning on every cancellation would take quadratic time.
     /// </summary>
     private void WithdrawAbandoned()
     {
@@ -343,7 +343,7 @@ public sealed partial class QuorateSession
 
     /// <summary>Sets the timer to an earlier time if necessary. A timer that fires too early is set again.</summary>
     /// <remarks>
-    /// Timers stop while the computer is suspended, but the clock does not. So while a lock is held, the client also checks the clock
+    /// Timers stop while the machine is suspended, but the clock does not. So while a lock is held, the client also checks the clock
     /// periodically; otherwise it would notice a fence that passed during the suspension too late.
     /// </remarks>
     private void Arm()
@@ -358,7 +358,7 @@ public sealed partial class QuorateSession
         _timer.Change(wait > TimeSpan.Zero ? wait : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>A connection, with the received part of the next frame.</summary>
+    /// <summary>A connection to a server, and its buffer for a partially received frame.</summary>
     private sealed class Link(QuorateSession client, ulong number, ServerAddress server, int frameBytesMax) : ILinkOwner
     {
         private Action<ReadOnlySpan<byte>>? _takeFrames;   // kept, so that a reply allocates nothing

@@ -10,20 +10,23 @@ public sealed partial class QuorateSession
     private readonly Dictionary<WatchKey, int> _watchUsers = [];
     private readonly HashSet<WatchKey> _removals = [];
 
-    /// <summary>A watch as removeWatches names it: by its path with the chroot, and the type Data or Children.</summary>
+    /// <summary>Identifies a watch as removeWatches does: by its path including the chroot, and its type (Data or Children).</summary>
     internal readonly record struct WatchKey(string Absolute, WatcherType Type);
 
     private sealed class OneShotWatch : TaskCompletionSource<ZnodeEvent>
     {
-        /// <summary>Whether the application has the task. It cannot say when it stops waiting, so the watch stays until it fires.</summary>
+        /// <summary>
+        /// Whether the task was returned to the application. There is no way to tell when the application stops waiting, so the watch is
+        /// kept until it fires.
+        /// </summary>
         public bool IsPinned { get; set; }
     }
 
-    /// <summary>Does what <see cref="WatchExistsAsync"/> does. With a scope, the watch lasts only until that is disposed.</summary>
+    /// <summary>Implements <see cref="WatchExistsAsync"/>. With a scope, the watch lasts only until the scope is disposed.</summary>
     internal ValueTask<Watched<Stat?>> WatchExists(string path, WatchScope? scope, CancellationToken cancellationToken) =>
         WatchOnce(Existence(path, watch: true), new(Absolute(path), WatcherType.Data), scope, cancellationToken);
 
-    /// <summary>Does what <see cref="WatchChildrenAsync"/> does. With a scope, the watch lasts only until that is disposed.</summary>
+    /// <summary>Implements <see cref="WatchChildrenAsync"/>. With a scope, the watch lasts only until the scope is disposed.</summary>
     internal ValueTask<Watched<ZnodeChildren>> WatchChildren(string path, WatchScope? scope, CancellationToken cancellationToken) =>
         WatchOnce(Listing(path, watch: true), new(Absolute(path), WatcherType.Children), scope, cancellationToken);
 
@@ -112,7 +115,7 @@ public sealed partial class QuorateSession
                 if (error is ErrorCode.Ok or ErrorCode.NoWatcher)
                     Forget(key.Absolute, key.Type);
             };
-            // Not Begin, which would run the application's telemetry listeners on the thread that receives.
+            // Bypass Begin, which would run the application's telemetry listeners on the receive thread.
             var token = CallTime.WithoutTimeout(() => Submit(operation, CancellationToken.None));
             return new ValueTask<Nothing>(operation, token).AsTask();
         }

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-// The operations. Paths are absolute and relative to the chroot.
+// The znode operations. Paths start with a slash and are resolved against the chroot.
 public sealed partial class QuorateSession
 {
     /// <summary>Matches any version in operations such as setData and delete.</summary>
@@ -147,7 +147,10 @@ public sealed partial class QuorateSession
     /// Adds an identity to this session only. For the digest scheme, the credential is <c>user:password</c>. The session resends the
     /// credential each time it reconnects.
     /// </summary>
-    /// <remarks>Internal, because a borrower could end the session with it, or change whom the default ACL admits.</remarks>
+    /// <remarks>
+    /// Internal because the session is shared: one caller could kill it with a bad credential, or change which identities the default ACL
+    /// grants access to.
+    /// </remarks>
     /// <exception cref="AuthFailedException">The server rejected the credential, and the session is no longer usable.</exception>
     internal ValueTask AddAuthAsync(string scheme, ReadOnlyMemory<byte> credential, CancellationToken cancellationToken = default)
     {
@@ -256,7 +259,9 @@ public sealed partial class QuorateSession
         return operation;
     }
 
-    /// <summary>Returns about 1 MiB of the names of the children. The Stat tells whether there are more. ZooKeeper returns all.</summary>
+    /// <summary>
+    /// Returns the first child names, up to about 1 MiB. The Stat shows whether there are more. ZooKeeper returns all names.
+    /// </summary>
     internal ValueTask<ZnodeChildren> GetFirstChildrenAsync(string path, CancellationToken cancellationToken)
     {
         var operation = Listing(path, watch: false);
@@ -298,7 +303,7 @@ public sealed partial class QuorateSession
             }
             catch (NoAuthException problem) when (end >= 0)
             {
-                refusal = problem;   // it may exist already; then try the next one
+                refusal = problem;   // the ancestor may already exist, so continue with the next level
             }
             catch (NoAuthException) when (kind == ZnodeKind.Persistent)
             {
@@ -362,8 +367,8 @@ public sealed partial class QuorateSession
     }
 
     /// <summary>
-    /// The exception for a call after disposal. A <see cref="QuorateConnection"/> disposes clients whose session has ended. Their callers
-    /// get the end of the session as the reason, so that code which continues in the next session can recognize it.
+    /// Returns the exception for a call after disposal. A <see cref="QuorateConnection"/> disposes sessions that have expired or failed
+    /// authentication. Callers get that cause instead of ObjectDisposedException, so that retry logic can recognize it.
     /// </summary>
     private Exception AfterDispose() => State is SessionState.Expired or SessionState.AuthFailed
         ? ClientErrors.SessionOver(State, OpCode.CreateSession)

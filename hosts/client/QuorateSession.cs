@@ -56,7 +56,7 @@ public sealed partial class QuorateSession
         bool Prefetch(int server) =>
             _transport is not TcpTransport { ResolvesNames: true } || HostConnector.Prefetch(_servers.Servers[server].Host);
         for (var server = 0; server < _servers.Servers.Count; server++)
-            Prefetch(server);   // in turn, each slow name would use up an attempt, also at a failover
+            Prefetch(server);   // resolve in parallel, so that slow DNS does not use up connection attempts one by one
         Callbacks = new(options.CallbackFailed, _transport);
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
         _pump = new(this);
@@ -150,7 +150,7 @@ public sealed partial class QuorateSession
     /// </summary>
     internal bool ArePongsConfirmed => Ask(static client => client.ArePongsConfirmed);
 
-    /// <summary>The current time of the client's clock, which continues while the computer is suspended.</summary>
+    /// <summary>The current time of the client's clock, which continues while the machine is suspended.</summary>
     internal Instant Now => NowOf(_transport.Time);
 
     /// <summary>Gets the clock and timers that the session uses.</summary>
@@ -176,7 +176,7 @@ public sealed partial class QuorateSession
             }
             catch (TimeoutException)
             {
-                // The session ends by its timeout.
+                // The session is left to expire.
             }
         if (State == SessionState.Expired && _failure is null)
             DeleteSessionFile();
@@ -210,13 +210,13 @@ public sealed partial class QuorateSession
         }
         catch (QuorateException)
         {
-            // The session has ended, or ends by its timeout.
+            // The session is already gone, or is left to expire.
         }
     }
 
     /// <summary>
-    /// Begins to connect. The kernel keeps the credentials, and sends them first on this and every later connection. Each task has the
-    /// reason why its credential was not accepted; null if it was.
+    /// Begins to connect. The kernel keeps the credentials, and sends them first on this and every later connection. Returns one task per
+    /// credential, whose result is the error, or null if the credential was accepted.
     /// </summary>
     private Task<QuorateException?>[] BeginConnecting()
     {
@@ -265,7 +265,7 @@ public sealed partial class QuorateSession
         }
         catch (SessionExpiredException) when (_failure is null)
         {
-            // No caller has had this session. To them, it is an attempt that has failed and may be repeated.
+            // No caller has seen this session yet, so report a retryable connection failure instead of an expiry.
             throw new ConnectionLossException(
                 OpCode.CreateSession, null, $"The connection was lost, and the new session expired before it could be used.{LastFault}");
         }

@@ -61,7 +61,7 @@ internal sealed class ManualClock(ManualTime time) : TimeProvider
     {
         private TimeSpan _period;
 
-        /// <summary>The number of the timer's valid entry; 0 if it is not set.</summary>
+        /// <summary>Identifies the timer's current queue entry, so that stale entries are skipped; 0 if the timer is not armed.</summary>
         public long Number { get; private set; }
 
         public bool Change(TimeSpan dueTime, TimeSpan period)

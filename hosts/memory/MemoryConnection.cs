@@ -10,7 +10,7 @@ internal sealed class MemoryConnection(MemoryMember member, ConnectionId id)
 
     internal ConnectionId Id => id;
 
-    /// <summary>How many buffers were delivered to the client, including the end of the connection.</summary>
+    /// <summary>How many buffers were delivered to the client, counting the close as one.</summary>
     internal int Delivered => Volatile.Read(ref _delivered);
 
     /// <summary>Whether the server or <see cref="Close"/> has closed the connection. Data received before can still be read.</summary>

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Quorate.Hosts.Memory;
 
-/// <summary>A disk in memory. Requests complete at once, and flushed data are never lost. The disk outlives its server.</summary>
+/// <summary>A disk in memory. Requests complete immediately, and flushed data is never lost. The disk outlives its server.</summary>
 internal sealed class MemoryDisk
 {
     private readonly SortedDictionary<(DiskFileKind Kind, ulong Number), Content> _files = [];
@@ -10,7 +10,7 @@ internal sealed class MemoryDisk
     /// <summary>A file: an array that doubles when it is full. The bytes after the end of the file are zero.</summary>
     private sealed class Content
     {
-        /// <summary>The bytes that each write since the last flush has overwritten, and the length of the file before it.</summary>
+        /// <summary>The undo log for unflushed writes: the overwritten bytes and the previous file length.</summary>
         private readonly Stack<(int Offset, byte[] Bytes, int Length)> _overwritten = new();
         private byte[] _bytes = [];
 

@@ -92,7 +92,7 @@ public sealed class MemoryEnsemble : IDisposable
 
     internal ClockReading Now => Time.Now;
 
-    /// <summary>Shows each frame between members, with its sender and its receiver, before it is delivered.</summary>
+    /// <summary>Raised for each peer frame, with its sender and receiver, before it is delivered.</summary>
     internal event Action<ServerId, ServerId, byte[]>? FrameArrives;
 
     /// <summary>
@@ -201,7 +201,7 @@ public sealed class MemoryEnsemble : IDisposable
         }
     }
 
-    /// <summary>Changes a member, then processes everything that follows without the passage of time.</summary>
+    /// <summary>Applies a change under the lock, then processes all resulting messages and disk requests without advancing time.</summary>
     internal T? Settled<T>(Func<T> change)
     {
         lock (_gate)
@@ -244,7 +244,7 @@ public sealed class MemoryEnsemble : IDisposable
             }
     }
 
-    /// <summary>Ends the links of a stopped member. Frames on their way are lost.</summary>
+    /// <summary>Disconnects a stopped member from its peers, and drops its in-flight frames.</summary>
     internal void Unlink(MemoryMember member)
     {
         foreach (var other in _members)
@@ -275,7 +275,7 @@ public sealed class MemoryEnsemble : IDisposable
                 Advance(ElectionStep);
     }
 
-    /// <summary>Waits until all clients have processed their messages on their own threads. The time must not advance before.</summary>
+    /// <summary>Waits until all clients have processed their messages on their own threads. Call it before advancing time.</summary>
     private void AwaitClients()
     {
         MemoryTransport[] transports;
@@ -309,7 +309,7 @@ public sealed class MemoryEnsemble : IDisposable
         Settle();
     }
 
-    /// <summary>Settles all members until there is nothing left to do at the current time, on any disk or between members.</summary>
+    /// <summary>Runs all members until no disk completions, peer frames or other work remain at the current time.</summary>
     private void Settle()
     {
         bool more;

@@ -20,7 +20,7 @@ public sealed class MemoryMember
     private ulong _lastConnection;
     private ulong _starts;
 
-    /// <summary>The member's end of a connection. It has no buffers that could be full, so it takes all requests and replies.</summary>
+    /// <summary>The member's end of a connection. Its buffers are unbounded, so it never applies backpressure.</summary>
     private sealed class ServerEnd(MemoryConnection client, int frameBytes) : ScheduledConnection(client.Id)
     {
         public FrameSplitter Splitter = new(frameBytes);
@@ -192,7 +192,7 @@ public sealed class MemoryMember
             _driver.Deliver(new() { Now = _ensemble.Now, Kind = kind, Subject = subject, Bytes = bytes, Outcome = outcome });
     }
 
-    /// <summary>Settles the server once, with the queued inputs from the disk and the connections.</summary>
+    /// <summary>Runs one round of the server on its queued disk completions and client requests.</summary>
     /// <returns>Whether there is more to do at the current time.</returns>
     internal bool Settle()
     {
@@ -205,7 +205,7 @@ public sealed class MemoryMember
         return _completions.Count > 0 || _scheduler.HasWork || IsDue();
     }
 
-    /// <summary>Ends the connections of a process that has ended.</summary>
+    /// <summary>Marks the member as down, closes its connections, and discards its queued inputs.</summary>
     internal void End()
     {
         foreach (var connection in _connections.Values)
@@ -262,7 +262,9 @@ public sealed class MemoryMember
         return true;
     }
 
-    /// <summary>The kernel's ports: replies and frames go to queues, and disk requests complete at once, as the next inputs.</summary>
+    /// <summary>
+    /// The kernel's ports: replies and frames go to queues, and disk requests complete immediately, with their results queued as inputs.
+    /// </summary>
     private readonly struct Ports(MemoryMember member) : IPorts, IClientPorts
     {
         public void Send(ServerId to, ReadOnlySpan<byte> frame) => member._ensemble.SendFrame(member.Id, to, frame);

@@ -132,7 +132,7 @@ public sealed class MemoryTransport : ClientTransport
             _closed.Cancel();
         }
 
-        /// <summary>Continues after the end of a partition.</summary>
+        /// <summary>Called when a partition heals. Closes the connection if it lost messages.</summary>
         public void Resume()
         {
             if (!_hasLost)

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Quorate.Hosts;
 
 /// <summary>
-/// A monotonic clock that includes the time for which the computer was suspended (kernel/docs/design/client.md#suspended-computers):
+/// A monotonic clock that includes the time for which the machine was suspended (kernel/docs/design/client.md#suspended-computers):
 /// CLOCK_BOOTTIME on Linux. The timestamps of .NET stop during a suspension, so a client would rely on an expired session after it. On
 /// systems without such a clock, <see cref="EmulatedBootClock"/> is used.
 /// </summary>

@@ -1,6 +1,8 @@
 namespace Quorate.Hosts;
 
-/// <summary>The answer of another server, such as a name server. While that server is slow or down, its last answer is used.</summary>
+/// <summary>
+/// Caches the result of a remote lookup, such as a DNS query. While the remote server is slow or down, the last result is used.
+/// </summary>
 /// <remarks>One query runs at a time. It continues when its caller gives up, so that the next caller has the answer.</remarks>
 /// <param name="query">Asks the server.</param>
 /// <param name="timeout">How long a caller waits for a new answer if there is an older one.</param>
@@ -24,7 +26,7 @@ internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan timeout)
             if (_latest is null or { IsFaulted: true } or { IsCanceled: true }
                 || (_latest.IsCompleted && now - _askedAt >= ageMax.TotalMilliseconds))
             {
-                _ = _latest?.Exception;   // its callers may have given up
+                _ = _latest?.Exception;   // mark the exception as observed, since all callers may have stopped waiting
                 _latest = Ask();
                 _askedAt = now;
             }
@@ -32,7 +34,7 @@ internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan timeout)
         }
     }
 
-    /// <summary>Returns the answer, and asks again if it is too old. Throws the error of the query only if there never was one.</summary>
+    /// <summary>Returns the result, refreshing it if it is too old. A failed query throws only if there is no earlier result.</summary>
     public async Task<T> Get(TimeSpan ageMax, CancellationToken cancel)
     {
         var latest = Refresh(ageMax).Query;

@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Quorate.Hosts;
 
 /// <summary>The epoll calls of Linux. Each watched descriptor has a token, which a wait returns when the descriptor is ready.</summary>
-/// <remarks>A negative result is a failure. After all calls but a wait, the last error of the platform tells the cause.</remarks>
+/// <remarks>A negative result is a failure. Every call except <c>Wait</c> saves errno as the last P/Invoke error.</remarks>
 internal static partial class Epoll
 {
     public const int CloseOnExec = 0x80000;
@@ -22,7 +22,7 @@ internal static partial class Epoll
     public static int Add(SafeFileHandle epoll, int descriptor, int token, bool isEdgeTriggered = false)
     {
         var flags = isEdgeTriggered ? Readable | EdgeTriggered : Readable;
-        // The data begin in the second word on x86, and in the third word elsewhere. Repeating the token fits both layouts.
+        // The data field begins in the second word on x86, and in the third word elsewhere. Repeating the token fits both layouts.
         return EpollControl(epoll, AddOperation, descriptor, [flags, token, token, token]);
     }
 

@@ -4,13 +4,15 @@ using System.Net.Sockets;
 
 namespace Quorate.Hosts;
 
-/// <summary>Opens TCP connections to hosts. It resolves a name apart from connecting, and tries all its addresses (RFC 8305).</summary>
+/// <summary>Opens TCP connections to hosts. It resolves the name as a separate step, and tries all its addresses (RFC 8305).</summary>
 internal static class HostConnector
 {
-    /// <summary>The words with which the error of a lookup without an answer begins.</summary>
+    /// <summary>The prefix of the error message for a DNS lookup that got no response.</summary>
     public const string NoNameServer = "no name server responded";
 
-    /// <summary>How long a name server or an address may be silent before the last answer or the next address is used.</summary>
+    /// <summary>
+    /// How long to wait for DNS before using the cached result, and for a connection before also trying the next address.
+    /// </summary>
     public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
 
     private static readonly ConcurrentDictionary<string, IPAddress[]> Former = new(StringComparer.OrdinalIgnoreCase);
@@ -23,7 +25,10 @@ internal static class HostConnector
     /// <param name="host">A name or an IP address.</param>
     /// <param name="port">The port.</param>
     /// <param name="timeout">How long the last address may take to accept. The time to resolve the name does not count.</param>
-    /// <param name="tried">When the caller last tried each endpoint, or null. The latest comes last: a frozen server still accepts.</param>
+    /// <param name="tried">
+    /// When the caller last tried each endpoint, or null. The most recent one is tried last, because a frozen server still accepts TCP
+    /// connections.
+    /// </param>
     /// <param name="cancel">Ends the attempt.</param>
     /// <param name="connect">Replaces the <c>ConnectAsync</c> of each socket, unless it is null.</param>
     /// <exception cref="SocketException">The name has no address, or the last attempt has failed.</exception>
@@ -63,27 +68,30 @@ internal static class HostConnector
         }
     }
 
-    /// <summary>Connects an HTTP client, which would otherwise wait for the name server on a thread that serves sockets.</summary>
+    /// <summary>A ConnectCallback for HTTP clients, which would otherwise block on DNS on a socket I/O thread.</summary>
     public static async ValueTask<Stream> Connect(SocketsHttpConnectionContext to, CancellationToken cancel) => new NetworkStream(
         await Connect(to.DnsEndPoint.Host, to.DnsEndPoint.Port, TimeSpan.FromSeconds(5), null, cancel).ConfigureAwait(false), true);
 
-    /// <summary>Returns the last addresses of a name, also if it has none now. They may belong to others since.</summary>
+    /// <summary>Returns a name's last known addresses, even if it no longer resolves. They may have been reassigned since.</summary>
     public static IPAddress[] FormerAddresses(string host) => Former.GetValueOrDefault(host, []);
 
-    /// <summary>Resolves a name ahead of its use, and returns whether it has had an address. A failure is left to the attempt.</summary>
+    /// <summary>
+    /// Starts resolving a name in the background, and returns whether it has ever resolved. Errors are left for the connection attempt to
+    /// report.
+    /// </summary>
     public static bool Prefetch(string host)
     {
         _ = Resolve(host, CancellationToken.None).ContinueWith(static lookup => lookup.Exception, TaskScheduler.Default);
         return IPAddress.TryParse(host, out _) || Former.ContainsKey(host);
     }
 
-    /// <summary>Resolves a name, and blocks the thread until it has addresses. It gets them also while the pool is starved.</summary>
+    /// <summary>Resolves a name synchronously. Works even during thread pool starvation.</summary>
     /// <exception cref="SocketException">The name has no address.</exception>
     public static IEnumerable<IPAddress> ResolveBlocking(string host, CancellationToken cancel)
     {
         var lookup = Resolve(host, cancel);
         _ = lookup.ContinueWith(static lookup => lookup.Exception, TaskScheduler.Default);
-        // The task ends in the pool, but the thread of the lookup records the addresses itself.
+        // Completing the task needs the thread pool, so also poll Former, which the lookup thread updates directly.
         while (Task.WaitAny([lookup], (int)AttemptDelay.TotalMilliseconds, cancel) < 0)
         {
             var hasNoAddress = Names[host].Last is [];
@@ -93,7 +101,9 @@ internal static class HostConnector
         return lookup.GetAwaiter().GetResult();
     }
 
-    /// <summary>Runs a call on its own thread. A dead name server or a disk that hangs would block those of the pool.</summary>
+    /// <summary>
+    /// Runs a call on a dedicated thread, so that an unresponsive name server or a hung disk does not block the thread pool.
+    /// </summary>
     public static Task<T> OnOwnThread<T>(Func<T> call) => Task.Factory.StartNew(
         call, default, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
 
@@ -105,7 +115,9 @@ internal static class HostConnector
         return InOrder(await lookup.Get(TimeSpan.Zero, cancel).ConfigureAwait(false));
     }
 
-    /// <summary>Returns the addresses, the preferred family first. Within it the order is random: they may be several servers.</summary>
+    /// <summary>
+    /// Returns the addresses, the preferred family first. Each family is shuffled, because the addresses may belong to different servers.
+    /// </summary>
     private static IEnumerable<IPAddress> InOrder(IPAddress[] all) => all is [var preferred, ..]
         ? all.Shuffle().OrderBy(address => address.AddressFamily != preferred.AddressFamily)
         : throw new SocketException((int)SocketError.HostNotFound);
@@ -118,7 +130,7 @@ internal static class HostConnector
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
         {
-            return [];   // an answer as well: the former addresses may belong to others now
+            return [];   // cache the negative result, because the previous addresses may have been reassigned
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.TryAgain)
         {

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Hosts;
 
-/// <summary>The loader of PEM private keys, whose results the TLS stack of every operating system accepts.</summary>
+/// <summary>Loads PEM private keys in a form that every operating system's TLS stack accepts.</summary>
 internal static class PemKeys
 {
     /// <summary>Loads the first certificate of a PEM text with its private key.</summary>

@@ -2,15 +2,17 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Hosts;
 
-/// <summary>Chains of certificates that end at any certificate of a trust store, as in Java. .NET itself trusts only roots.</summary>
+/// <summary>
+/// Validates certificate chains, accepting any certificate in the trust store as an anchor, as Java does. .NET trusts only roots.
+/// </summary>
 internal static class TrustAnchors
 {
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
-    /// <summary>The sizes of the shortest encodings: of RSA and DSA keys with 1024 bits, and of a coordinate with 224 bits.</summary>
+    /// <summary>The minimum encoded sizes of 1024-bit RSA and DSA public keys, and of a 224-bit elliptic curve coordinate.</summary>
     private const int RsaKeyBytesMin = 138, DsaKeyBytesMin = 126, CoordinateBytesMin = 28;
 
-    /// <summary>Returns the faults of a built chain up to its first trusted certificate, and the number of certificates up to it.</summary>
+    /// <summary>Returns a built chain's errors and length, both up to its first trusted certificate.</summary>
     /// <remarks>A chain without a trusted certificate has the fault UntrustedRoot.</remarks>
     public static (X509ChainStatusFlags Faults, int Length) Verify(X509Chain chain)
     {
@@ -23,7 +25,8 @@ internal static class TrustAnchors
             var isAnchor = chain.ChainPolicy.CustomTrustStore.Any(it => it.RawDataMemory.Span.SequenceEqual(element.Certificate.RawData));
             if (CanBeForged(element.Certificate, needsSignature: !isAnchor && length < chain.ChainElements.Count))
                 faults |= X509ChainStatusFlags.HasWeakSignature;
-            // OpenSSL lets the top of a chain issue certificates without basicConstraints. Java lets only one of version 1 do that.
+            // OpenSSL lets the top of a chain issue certificates without basicConstraints. Like Java, reject that for X.509 v3
+            // certificates.
             if (length > 1 && element.Certificate is { Version: >= 3, Extensions: var extensions }
                 && !extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority))
                 faults |= X509ChainStatusFlags.InvalidBasicConstraints;
@@ -35,7 +38,7 @@ internal static class TrustAnchors
         return (isTrusted ? faults : (faults & ~NoRoot) | X509ChainStatusFlags.UntrustedRoot, length);
     }
 
-    /// <summary>Java refuses short keys, and signatures with MD2, MD4 or MD5. .NET on Linux accepts them.</summary>
+    /// <summary>Detects short keys and MD2, MD4 or MD5 signatures, which Java rejects but .NET on Linux accepts.</summary>
     private static bool CanBeForged(X509Certificate2 certificate, bool needsSignature) =>
         (needsSignature && HasBrokenHash(certificate.SignatureAlgorithm.Value))
         || (certificate.GetPublicKey() is var key && key.Length < certificate.GetKeyAlgorithm() switch

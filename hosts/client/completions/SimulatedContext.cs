@@ -2,8 +2,8 @@ namespace Quorate;
 
 /// <summary>The synchronization context of a simulation, whose code must stay on the simulator's thread.</summary>
 /// <remarks>
-/// Otherwise the client does not continue on its caller's context or task scheduler: their thread may be blocked until the client has the
-/// reply, or may have ended. So every await in the client is configured with <see cref="IsSimulated"/>.
+/// Outside a simulation, the client never resumes on its caller's context or task scheduler, whose thread may be blocked waiting for the
+/// reply, or may have exited. Every await in the client is therefore configured with <see cref="IsSimulated"/>.
 /// </remarks>
 internal abstract class SimulatedContext : SynchronizationContext
 {

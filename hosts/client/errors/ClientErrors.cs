@@ -54,7 +54,9 @@ internal static class ClientErrors
         };
     }
 
-    /// <summary>Creates the exception for a request that has timed out. The cause is empty, or sentences after a space.</summary>
+    /// <summary>
+    /// Creates the exception for a request that has timed out. The cause is empty, or text to append, with a leading space.
+    /// </summary>
     public static QuorateException TimedOut(RequestOutcome outcome, OpCode op, string? path, TimeSpan timeout, string cause)
     {
         var what = $"{Describe(op, path)} timed out after {timeout.TotalSeconds:0.###} s (QuorateOptions.RequestTimeout)";
@@ -63,7 +65,7 @@ internal static class ClientErrors
             : new ConnectionLossException(op, path, $"{what}, and had no effect.{cause}") { IsTimeout = true };
     }
 
-    /// <summary>Creates the exception for a write that was queued behind one that has timed out unsent.</summary>
+    /// <summary>Creates the exception for a write that was queued after another write that timed out before it was sent.</summary>
     public static ConnectionLossException BehindGap(OpCode op, string? path, string cause) =>
         new(op, path, $"{Describe(op, path)} was not sent, because an earlier write timed out before it was sent.{cause}")
         {
@@ -81,7 +83,7 @@ internal static class ClientErrors
                 TransactionFailedException.GuardIndex, new ConnectionLossException(OpCode.Check, path, $"{path} is no longer held."), []);
     }
 
-    /// <summary>A wait for a lock timed out before a server said whether others hold it.</summary>
+    /// <summary>Creates the exception for a lock acquisition that timed out before a server reported whether the lock is free.</summary>
     public static ConnectionLossException NotAnswered(string queue) =>
         new(OpCode.Create, queue, $"Timed out before a server reported whether {queue} is free.");
 

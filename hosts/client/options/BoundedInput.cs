@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>Reads input that may be a pipe, or a device that never ends.</summary>
+/// <summary>Reads input up to a size limit, because it may be a pipe or an endless device.</summary>
 internal static class BoundedInput
 {
     private const int BytesMax = 64 << 20;

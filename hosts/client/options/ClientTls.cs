@@ -19,6 +19,6 @@ public static class ClientTls
     public static SslClientAuthenticationOptions FromPem(string? authorityFile, string? certificateFile = null, string? keyFile = null) =>
         new PemTlsOptions(authorityFile, certificateFile, keyFile, OpenShared);
 
-    /// <summary>Opens a file without blocking its renewal on Windows.</summary>
+    /// <summary>Opens a file with sharing flags that let certificate rotation replace it on Windows.</summary>
     private static FileStream OpenShared(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 }

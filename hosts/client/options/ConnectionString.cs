@@ -41,8 +41,8 @@ internal sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, st
     public override string ToString() => string.Join(',', Servers) + Chroot;
 
     /// <summary>
-    /// Rejects what the connection strings of other products contain, such as <c>ssl=true</c> or <c>user:password@</c>. Taken for a host or
-    /// a chroot, it would leave the connection unprotected. The message does not quote the string, which may contain a password.
+    /// Rejects options that other products accept in connection strings, such as <c>ssl=true</c> or <c>user:password@</c>. If parsed as a
+    /// host or a chroot, they would leave the connection unprotected. The message does not quote the string, which may contain a password.
     /// </summary>
     private static void RejectOptions(string text, string list, string chroot)
     {

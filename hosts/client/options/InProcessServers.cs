@@ -1,7 +1,7 @@
 namespace Quorate;
 
 /// <summary>
-/// The ensembles that run in this process, by the domain of their host names. A test can thus redirect an application with a connection
+/// The clusters that run in this process, by the domain of their host names. A test can thus redirect an application with a connection
 /// string alone, even the parts that connect before its services exist.
 /// </summary>
 internal static class InProcessServers
@@ -9,7 +9,7 @@ internal static class InProcessServers
     private static readonly ConcurrentDictionary<string, ClientTransport> Transports = new(StringComparer.Ordinal);
     private static int _count;
 
-    /// <summary>Adds an ensemble, and returns its domain. No real host has a name below <c>.invalid</c> (RFC 2606).</summary>
+    /// <summary>Registers a cluster, and returns its domain. No real host has a name below <c>.invalid</c> (RFC 2606).</summary>
     public static string Add(ClientTransport transport)
     {
         var domain = $"memory-{Interlocked.Increment(ref _count)}.invalid";

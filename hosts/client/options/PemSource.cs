@@ -8,13 +8,13 @@ internal sealed class PemSource<T>
     private readonly Dictionary<string, string> _fullPaths = [];   // the working directory may change
     private readonly Func<string, Stream> _open;
     private readonly Func<string[], T> _parse;
-    private readonly Dictionary<string, string> _pipes = [];   // their text can be read only once
+    private readonly Dictionary<string, string> _pipes = [];   // cached contents, because a pipe can be read only once
     private string[] _texts;
     private T _current;
 
-    /// <param name="files">The paths. An error of <paramref name="parse"/> names the first.</param>
+    /// <param name="files">The paths. A parse error is reported against the first path.</param>
     /// <param name="open">Opens a file for reading.</param>
-    /// <param name="parse">Gets the text of each file.</param>
+    /// <param name="parse">Parses the contents of the files.</param>
     /// <exception cref="ArgumentException">A file cannot be used. The message names the file and the reason.</exception>
     public PemSource(string[] files, Func<string, Stream> open, Func<string[], T> parse)
     {

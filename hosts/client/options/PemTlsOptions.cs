@@ -4,7 +4,7 @@ using Quorate.Hosts;
 
 namespace Quorate;
 
-/// <summary>TLS options that remember their PEM files. The properties have what the files contained at first.</summary>
+/// <summary>TLS options that can reload their PEM files. The inherited properties keep the values that were loaded first.</summary>
 internal sealed class PemTlsOptions : SslClientAuthenticationOptions
 {
     private static readonly RemoteCertificateValidationCallback TrustsIntermediates = static (_, _, chain, errors) =>
@@ -35,7 +35,9 @@ internal sealed class PemTlsOptions : SslClientAuthenticationOptions
     /// <summary>Why the last connection could not use the current files; null if it could.</summary>
     public string? Problem => _identity?.Problem ?? _authorities?.Problem;
 
-    /// <summary>Puts the current files into a copy of these options. What the application has set itself stays as it is.</summary>
+    /// <summary>
+    /// Reloads the files into a copy of these options. Properties that the application has overridden are left unchanged.
+    /// </summary>
     public void ReloadInto(SslClientAuthenticationOptions copy)
     {
         if (_identity is not null && ClientCertificateContext == _identity.Initial)

@@ -134,11 +134,11 @@ public sealed partial record QuorateOptions
     /// <summary>Credentials of any scheme, which the command line accepts.</summary>
     internal IReadOnlyList<(string Scheme, byte[] Credential)> OtherCredentials { get; init; } = [];
 
-    /// <summary>Everything that a session presents to each server before its first request.</summary>
+    /// <summary>All credentials that a session sends on each connection, before its first request.</summary>
     internal IReadOnlyList<(string Scheme, byte[] Credential)> Credentials =>
         Credential is null ? OtherCredentials : [("digest", Encoding.UTF8.GetBytes(Credential)), .. OtherCredentials];
 
-    /// <summary>Receives the reason of each connection that has failed, as a sentence. Runs inside the client's lock.</summary>
+    /// <summary>Called with a description of each connection failure. Runs inside the client's lock.</summary>
     internal Action<string>? LinkFailed { get; init; }
 
     /// <summary>The longest time that a timer supports, seven weeks. Longer timeouts count as infinite.</summary>
@@ -191,7 +191,7 @@ public sealed partial record QuorateOptions
         return Transport ?? SimulatedTransport ?? InProcessServers.Find(servers.Servers[0]) ?? new TcpTransport(tls);
     }
 
-    /// <summary>Returns a time that a timer accepts.</summary>
+    /// <summary>Returns the timeout, or infinity if it exceeds the maximum that a timer supports.</summary>
     internal static TimeSpan Counted(TimeSpan span) => span <= LongestTimer ? span : Timeout.InfiniteTimeSpan;
 
     private static void Demand(bool holds, string option, string rule)

@@ -17,8 +17,8 @@ public sealed class DistributedDoubleBarrier
     private readonly SessionSource _sessions;
     private readonly string _path, _ready;
     private readonly int _participants;
-    private string? _name;   // a generated name is drawn from the first session
-    private (QuorateSession Session, Zxid Round)? _entered;   // a round is known by the zxid that began it
+    private string? _name;   // if no name was given, one is generated from the first session's random seed
+    private (QuorateSession Session, Zxid Round)? _entered;   // a round is identified by the czxid of its ready znode
 
     internal DistributedDoubleBarrier(SessionSource sessions, string path, int participants, string? name)
     {
@@ -47,7 +47,7 @@ public sealed class DistributedDoubleBarrier
         if (_entered is not null)
             throw new InvalidOperationException($"This party has already entered {_path}. Leave before entering again.");
 
-        // The wait does not continue in the next session: the others may have finished, and would never come again.
+        // Do not retry in a new session: the other participants may have finished the round, and this one would wait forever.
         var session = await _sessions.Run(Task.FromResult, cancellationToken).ConfigureAwait(IsSimulated);
         _name ??= $"party-{session.NewSeed():x16}";
         using var watches = new WatchScope();

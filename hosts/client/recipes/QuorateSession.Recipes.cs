@@ -6,7 +6,7 @@ public sealed partial class QuorateSession
     private readonly RecipeEffects _recipeEffects = new();
     private ContenderTable<ContenderHandle> _runs = new();
     private SeededRandom? _recipeRandom;
-    private bool _isClosing;   // the session is being closed; for recipes it has ended
+    private bool _isClosing;   // the session is being closed; recipes treat it as already closed
 
     /// <summary>Creates an election that ends with this session.</summary>
     internal LeaderElection Election(string path, LeaseOptions? options = null) => new(Contenders(path, options));
@@ -56,7 +56,9 @@ public sealed partial class QuorateSession
     /// <summary>When the next timer of a recipe is due.</summary>
     private Instant RecipesDue => _runs.DueAt(_client.FenceAt);
 
-    /// <summary>Processes a fence that was reached before any other event, since that might advance the fence.</summary>
+    /// <summary>
+    /// Handles expired fences and recipe timers. Runs before every other event, because that event might advance the fence.
+    /// </summary>
     private void TickRecipes()
     {
         if (_failure is not null)
@@ -69,7 +71,8 @@ public sealed partial class QuorateSession
         var due = _runs.TakeDue(now, _client.FenceAt);
         var tick = Input(RecipeInputKind.Tick, now);
 
-        // All holders stop first. Their steps build requests, which takes too long for the last of many tokens.
+        // Cancel all expired leases before stepping any recipe. Stepping builds requests, which would delay the last cancellations when
+        // many locks are held.
         foreach (var run in due)
             if (run.Contender.IsHolder && !run.Contender.MayAct(now, tick.FenceAt))
                 run.EndAtFence();
@@ -129,8 +132,8 @@ public sealed partial class QuorateSession
     }
 
     /// <summary>
-    /// Creates the input for a recipe, with the state of the session. A fence moved by the end of the session is not included: then the end
-    /// itself ends the locks. A fence that was reached earlier has been processed already.
+    /// Creates a recipe input with the current session state. Once the session is over, the fence is omitted, so that locks report the lost
+    /// session as their end reason. A fence that expired earlier has already been processed.
     /// </summary>
     private RecipeInput Input(RecipeInputKind kind, Instant now)
     {

@@ -3,7 +3,7 @@ namespace Quorate;
 /// <summary>A request of a recipe. No caller awaits it.</summary>
 internal sealed class RecipeRequest : ClientOperation
 {
-    private readonly bool _joinsQueue;   // a write after the end of the contender is its clean-up
+    private readonly bool _joinsQueue;   // false for cleanup writes, which must still be sent after the contender has ended
 
     public RecipeRequest(ContenderHandle run, ulong ticket, OpCode op, ReadOnlySpan<byte> record)
     {

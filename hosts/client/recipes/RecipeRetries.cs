@@ -1,8 +1,8 @@
 namespace Quorate;
 
 /// <summary>
-/// Retries of recipes after a lost connection. They repeat only what is safe to repeat, on the same session. Each attempt waits for a
-/// connection, without a timeout.
+/// Helpers that retry a recipe's requests after connection loss. They retry only requests that are safe to repeat, in the same session.
+/// Each attempt waits for a connection without a timeout.
 /// </summary>
 internal static class RecipeRetries
 {
@@ -109,11 +109,11 @@ internal static class RecipeRetries
             }
     }
 
-    /// <summary>Creates an ephemeral znode. It also succeeds if an attempt of this session with an unknown outcome has made it.</summary>
+    /// <summary>Creates an ephemeral znode. Also succeeds if this session already created it in an attempt whose reply was lost.</summary>
     /// <exception cref="NodeExistsException">Another session owns a znode at the path.</exception>
     public static async Task<Stat> CreateOwn(this QuorateSession session, string path, CancellationToken cancellationToken)
     {
-        // A late clean-up would delete the new znode.
+        // Wait for a pending cleanup of this path, which would otherwise delete the new znode.
         if (session.CleanUps.TryGetValue(path, out var cleanUp))
             await cleanUp.WaitAsync(cancellationToken).ConfigureAwait(IsSimulated);
         while (true)
@@ -137,7 +137,9 @@ internal static class RecipeRetries
             }
     }
 
-    /// <summary>Creates a znode. Missing ancestors become containers, which the servers delete some time after their last child.</summary>
+    /// <summary>
+    /// Creates a znode. Missing ancestors become containers, which the servers delete some time after their last child is removed.
+    /// </summary>
     public static async Task<CreatedZnode> CreateBelowContainers(
         this QuorateSession session, string path, ReadOnlyMemory<byte> data, ZnodeKind kind, CancellationToken cancellationToken)
     {

@@ -22,11 +22,12 @@ internal sealed class SessionSource
     public Task<T> Run<T>(Func<QuorateSession, Task<T>> operation, CancellationToken cancellationToken) =>
         _session is null ? RunAcrossSessions(operation, cancellationToken) : operation(_session);
 
-    /// <summary>Runs an operation as <see cref="Run"/> does, but one that waits for no lock or event, and so can time out.</summary>
-    /// <param name="op">What the operation does, for the error.</param>
-    /// <param name="path">Its znode, for the error.</param>
+    /// <summary>Like <see cref="Run"/>, but applies the request timeout. For operations that do not wait for a lock or an event.</summary>
+    /// <param name="op">The operation code, for error messages.</param>
+    /// <param name="path">The znode path, for error messages.</param>
     /// <param name="operation">
-    /// The operation. Its token also fires at the timeout, and is for reads only: a write must time out by itself to tell its outcome.
+    /// The operation. Its token is also cancelled at the timeout. Use the token only for reads: a write must rely on its own timeout, which
+    /// reports whether it may have been applied.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<T> Call<T>(
@@ -46,7 +47,7 @@ internal sealed class SessionSource
         }
     }
 
-    /// <summary>Sends a request of the application. Unlike <see cref="Run"/>, it fails if an attempt to open a session does.</summary>
+    /// <summary>Sends an application request. Unlike <see cref="Run"/>, it fails if an attempt to open a session fails.</summary>
     public ValueTask<T> Request<T>(OpCode op, string path, Func<QuorateSession, ValueTask<T>> send, CancellationToken cancellationToken) =>
         _session is null ? Connection!.Request(op, path, send, cancellationToken) : send(_session);
 
@@ -59,7 +60,7 @@ internal sealed class SessionSource
             }
             catch (Exception ended) when (ended is SessionExpiredException or ObjectDisposedException)
             {
-                // A write that may have been carried out ends with UnknownOutcomeException, so no write is repeated.
+                // Retrying is safe: a write that may have been applied throws UnknownOutcomeException, which is not caught here.
             }
         throw new ObjectDisposedException(nameof(QuorateConnection));
     }

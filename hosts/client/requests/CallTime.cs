@@ -1,9 +1,10 @@
 namespace Quorate;
 
-/// <summary>The instant from which the timeout of a request counts, where that is not the call of its method.</summary>
+/// <summary>Overrides the start time of a request's timeout, which by default is when the request method is called.</summary>
 /// <remarks>
 /// Connections and recipes make their requests with the public methods of <see cref="QuorateSession"/>. These submit a request before they
-/// return, so a variable of the thread can carry the instant, and the methods need no internal twins. It does not flow across an await.
+/// return, so a thread-static variable can carry the start time, and the methods need no internal overloads. It does not flow across an
+/// await.
 /// </remarks>
 internal static class CallTime
 {
@@ -11,7 +12,9 @@ internal static class CallTime
     [field: ThreadStatic]
     public static Instant? Current { get; private set; }
 
-    /// <summary>Makes a request that never times out: the clean-up of a recipe, or a step of a wait.</summary>
+    /// <summary>
+    /// Submits a request that never times out, such as a recipe's cleanup or a request that is part of an unbounded wait.
+    /// </summary>
     public static T WithoutTimeout<T>(Func<T> request) => Since(Instant.Never, static request => request(), request);
 
     /// <summary>Makes a request whose caller has waited since <paramref name="calledAt"/>.</summary>

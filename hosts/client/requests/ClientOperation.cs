@@ -22,7 +22,9 @@ internal abstract class ClientOperation : ICompletion
     /// <summary>The lock or leadership that the operation needs; null for none. When it ends, the operation fails.</summary>
     public ContenderHandle? RequiredLock { get; set; }
 
-    /// <summary>Runs when the server has granted the operation, in the order of the replies; registers a watch.</summary>
+    /// <summary>
+    /// Called with the reply's error code, in reply order, before the caller's task completes. Used to register or remove a watch.
+    /// </summary>
     public Action<ErrorCode>? Granted { get; set; }
 
     /// <summary>Whether the operation was cancelled because <see cref="RequiredLock"/> has ended.</summary>
@@ -31,7 +33,7 @@ internal abstract class ClientOperation : ICompletion
     /// <summary>The instant from which the timeout counts; <see cref="Instant.Never"/> if there is no timeout.</summary>
     public Instant CalledAt { get; set; } = Instant.Never;
 
-    /// <summary>Returns whether nobody wants the request any more, so that it must not be sent.</summary>
+    /// <summary>Returns whether the caller has cancelled the request, in which case it must not be sent.</summary>
     public abstract bool CheckAbandoned();
 
     /// <summary>Reads the reply. Does not complete the caller's task.</summary>
@@ -47,7 +49,8 @@ internal abstract class ClientOperation : ICompletion
 /// <summary>A request with a result of type <typeparamref name="T"/>.</summary>
 /// <remarks>
 /// The operation has two users: the client until it has completed the task, and the caller until it has taken the result. When both have
-/// finished, the operation returns to its pool. If the caller cancels, its task ends at once, and the outcome of the request is ignored.
+/// finished, the operation returns to its pool. If the caller cancels, its task completes immediately, and the outcome of the request is
+/// ignored.
 /// </remarks>
 internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperation, IValueTaskSource<T>, IValueTaskSource
 {
@@ -67,7 +70,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     public override bool CheckAbandoned()
     {
         if (_cancel.IsCancellationRequested)
-            GiveUp();   // the callback of the token may still wait behind others
+            GiveUp();   // this operation's cancellation callback may not have run yet
         return Volatile.Read(ref _isCompleted) != 0;
     }
 

@@ -31,8 +31,8 @@ public static class ClientTelemetry
         "quorate.client.expirations", "{session}", "Sessions that expired.");
 
     /// <summary>
-    /// Whether requests are measured. Measuring adds a continuation to each request, and any test of a process can add a listener. So in a
-    /// simulation it would keep a seed from repeating.
+    /// Whether requests are measured. Never in a simulation: measuring adds a continuation to each request, and any test in the process can
+    /// attach a listener, so runs would not be deterministic.
     /// </summary>
     internal static bool IsObserved => HasListeners && !IsSimulated && SimulatedTransport is null;
 

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>Finished operations, which are used again so that requests allocate nothing for them.</summary>
+/// <summary>A pool of reusable operations, which avoids an allocation per request.</summary>
 internal sealed class OperationPool<T>
 {
     private const int IdleMax = 1024;

@@ -6,7 +6,9 @@ namespace Quorate;
 /// <summary>Opens connections as <see cref="HostConnector"/> does, but on the thread of its caller, without the thread pool.</summary>
 internal sealed class BlockingConnector
 {
-    /// <summary>When each endpoint was last tried. The latest comes last, because a frozen server still accepts.</summary>
+    /// <summary>
+    /// When each endpoint was last tried. The most recent one is tried last, because a frozen server still accepts TCP connections.
+    /// </summary>
     private readonly ConcurrentDictionary<IPEndPoint, long> _tried = new();
 
     /// <summary>Returns the first connection that one of the server's addresses accepts.</summary>
@@ -58,7 +60,9 @@ internal sealed class BlockingConnector
         return socket;
     }
 
-    /// <summary>Waits a moment for an attempt to end, and removes it. Returns null if none has ended.</summary>
+    /// <summary>
+    /// Waits briefly for a connection attempt to complete, and removes it from the list. Returns null if all are still pending.
+    /// </summary>
     /// <exception cref="SocketException">The attempt has failed.</exception>
     private static Socket? TakeConnected(List<Socket> attempts)
     {

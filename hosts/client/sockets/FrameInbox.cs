@@ -36,7 +36,7 @@ internal sealed class FrameInbox(int frameBytesMax)
         return true;
     }
 
-    /// <summary>Returns the size of a frame with its length; null if the length is incomplete or not acceptable.</summary>
+    /// <summary>Returns a frame's size including its length prefix; null if the prefix is incomplete or out of range.</summary>
     private int? SizeOf(ReadOnlySpan<byte> start)
     {
         if (!BinaryPrimitives.TryReadInt32BigEndian(start, out var length))

@@ -3,17 +3,17 @@ using System.Threading.Tasks.Sources;
 
 namespace Quorate;
 
-/// <summary>The stream of a socket that needs no thread pool, also below an SslStream.</summary>
+/// <summary>A socket stream that does not depend on the thread pool, even when wrapped in an SslStream.</summary>
 /// <remarks>
-/// A write never waits: what the socket does not take is queued, and a thread sends it. The client limits that queue by limiting its
-/// requests. An asynchronous read always waits for <see cref="CompleteRead"/>, and the reader continues inside that call. So it has begun
-/// its next read, or disposed the stream, when the call returns.
+/// A write never waits: bytes that do not fit in the socket buffer are queued for a background thread. The client limits that queue by
+/// limiting its requests. An asynchronous read always waits for <see cref="CompleteRead"/>, and the reader continues inside that call. So
+/// the reader has begun its next read, or disposed the stream, when the call returns.
 /// </remarks>
 internal sealed class PolledStream : Stream, IValueTaskSource<int>
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The longest wait for the socket. Not all systems end a wait when another thread shuts the socket down.</summary>
+    /// <summary>The timeout of each poll. On some platforms, a poll does not return when another thread shuts the socket down.</summary>
     private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(250);
 
     private static int _lastNumber;
@@ -47,7 +47,7 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
 
     public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
-    /// <summary>Reads, and blocks the thread until there are bytes. The handshake of TLS reads in this way.</summary>
+    /// <summary>Blocks until bytes are available. Used by the TLS handshake.</summary>
     public override int Read(Span<byte> buffer)
     {
         if (buffer.IsEmpty)
@@ -68,8 +68,8 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
     }
 
     /// <summary>
-    /// Sees to the completion of all reads, after the first has begun. It leaves them to the <see cref="ReceiveThread"/> if it may and can.
-    /// Otherwise it blocks the thread until the reader has ended.
+    /// Drives all asynchronous reads; call it after the first has started. Hands them to the shared <see cref="ReceiveThread"/> if that is
+    /// requested and available. Otherwise polls on the calling thread until the reader stops.
     /// </summary>
     public void ServeReads(bool sharesThread)
     {
@@ -177,7 +177,9 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
         };
     }
 
-    /// <summary>Returns how many bytes are dealt with. After an error all are dropped, and the reader reports the end.</summary>
+    /// <summary>
+    /// Returns the number of bytes consumed. After an error, discards all bytes and shuts down, so that the reader reports the disconnect.
+    /// </summary>
     private int Send(ReadOnlySpan<byte> bytes)
     {
         if (!_isShutDown)
@@ -231,7 +233,7 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
         }
     }
 
-    /// <summary>Ends both directions. That wakes the reader, who disposes the stream.</summary>
+    /// <summary>Shuts down both directions. This wakes the reader, which disposes the stream.</summary>
     private void ShutDown(bool resets = false)
     {
         if (_isShutDown)

@@ -5,18 +5,21 @@ using Quorate.Hosts;
 namespace Quorate;
 
 /// <summary>The thread that receives for all clients of a process on Linux. It waits in an epoll instance, and never ends.</summary>
-/// <remarks>Sockets are level-triggered, and each gets one receive in a round. So no receive is in vain, and all take turns.</remarks>
+/// <remarks>
+/// Sockets are level-triggered, and each ready socket gets one receive call per round. This is fair, and avoids calls that would only
+/// return EAGAIN.
+/// </remarks>
 internal static class ReceiveThread
 {
     private const int EventsMax = 256;
 
     private static readonly Lock Gate = new();
 
-    // By number, not by descriptor: an event may still be on its way when another socket has got the descriptor.
+    // Keyed by stream number, because a file descriptor can be reused while an event for the old socket is still pending.
     private static readonly ConcurrentDictionary<int, PolledStream> Streams = new();
     private static SafeFileHandle? _epoll;
 
-    /// <summary>Begins to receive for a stream. Returns false if the system has no room for that.</summary>
+    /// <summary>Starts receiving for a stream. Returns false if epoll fails, for example at a resource limit.</summary>
     public static bool TryWatch(PolledStream stream, Socket socket)
     {
         if (StartOnce() is not { } epoll)
@@ -25,10 +28,10 @@ internal static class ReceiveThread
         return Epoll.Add(epoll, (int)socket.SafeHandle.DangerousGetHandle(), token: stream.Number) == 0;
     }
 
-    /// <summary>Forgets a stream whose socket is closed. The system has removed that from the epoll instance.</summary>
+    /// <summary>Forgets a stream whose socket is closed. Linux has already removed the socket from the epoll instance.</summary>
     public static void Forget(PolledStream stream) => Streams.TryRemove(stream.Number, out _);
 
-    /// <summary>Starts the thread unless it runs. Returns its epoll instance, or null if the system has no room for one.</summary>
+    /// <summary>Starts the thread if it is not running. Returns its epoll instance, or null if none can be created.</summary>
     private static SafeFileHandle? StartOnce()
     {
         lock (Gate)
@@ -55,7 +58,7 @@ internal static class ReceiveThread
         }
     }
 
-    // Not inlined, so that the waiting thread keeps no closed client alive.
+    // Not inlined, so that no stack reference keeps a closed client alive while the thread waits in epoll.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static void Receive(int number)
     {

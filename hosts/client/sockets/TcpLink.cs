@@ -7,8 +7,8 @@ namespace Quorate;
 
 /// <summary>A TCP connection that does not use the thread pool, so that a starved process keeps its session.</summary>
 /// <remarks>
-/// A thread of its own connects and shakes hands, because a name server or the check of a certificate can block. From then on, the thread
-/// that polls the socket runs <see cref="Receive"/>, and the caller of <see cref="Send"/> sends.
+/// A dedicated thread connects and performs the TLS handshake, because DNS resolution and certificate validation can block. From then on,
+/// the thread that polls the socket runs <see cref="Receive"/>, and the caller of <see cref="Send"/> sends.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, so it holds nothing to dispose of.")]
 internal sealed class TcpLink(
@@ -34,7 +34,7 @@ internal sealed class TcpLink(
         }
         catch (ObjectDisposedException)
         {
-            // The connection has just ended, and the owner is about to learn why.
+            // The connection has just closed. The receive loop reports the reason.
         }
     }
 
@@ -134,6 +134,6 @@ internal sealed class TcpLink(
         CipherSuitesPolicy = options.CipherSuitesPolicy,
         EncryptionPolicy = options.EncryptionPolicy,
         AllowTlsResume = options.AllowTlsResume,
-        AllowRenegotiation = false,   // a write would wait for it
+        AllowRenegotiation = false,   // a renegotiation would block writes
     };
 }

@@ -24,7 +24,7 @@ internal sealed class TcpTransport : ClientTransport
     /// <summary>Whether connections use the <see cref="ReceiveThread"/>. If not, each receives on its own thread.</summary>
     internal bool SharesReceiveThread { get; init; } = OperatingSystem.IsLinux();
 
-    /// <summary>The data folder whose socket takes the place of the servers, for messages; otherwise null.</summary>
+    /// <summary>The data directory if the client connects through the socket in it, otherwise null. Used in error messages.</summary>
     internal string? Folder { get; }
 
     internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)

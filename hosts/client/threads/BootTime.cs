@@ -3,7 +3,7 @@ using Quorate.Hosts;
 namespace Quorate;
 
 /// <summary>
-/// The system's clock and timers. The timestamps include the time for which the computer was suspended
+/// The system's clock and timers. The timestamps include the time for which the machine was suspended
 /// (kernel/docs/design/client.md#suspended-computers).
 /// </summary>
 internal sealed class BootTime : TimeProvider

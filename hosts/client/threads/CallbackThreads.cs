@@ -1,7 +1,9 @@
 namespace Quorate;
 
 /// <summary>A few threads for callbacks that must not wait in the thread pool. They exist only while there are callbacks.</summary>
-/// <remarks>A callback may block. So a thread that leaves callbacks in the queue starts another thread first, up to a limit.</remarks>
+/// <remarks>
+/// A callback may block, so before running one, a thread starts another thread if more callbacks are queued, up to a limit.
+/// </remarks>
 /// <param name="startThread">Runs an action on a new thread.</param>
 internal sealed class CallbackThreads(Action<Action> startThread)
 {

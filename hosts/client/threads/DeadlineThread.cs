@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>Timers that run on one thread of their own. Those of .NET wait in the thread pool, however long its queue is.</summary>
+/// <summary>Runs timers on a dedicated thread. .NET timers run on the thread pool, so thread pool starvation would delay them.</summary>
 /// <remarks>The thread exists while a timer is set. A callback must not block, throw, or call code of the application.</remarks>
 /// <param name="now">Reads a monotonic clock.</param>
 /// <param name="startThread">Runs an action on a new thread.</param>
@@ -13,7 +13,7 @@ internal sealed class DeadlineThread(Func<TimeSpan> now, Action<Action> startThr
     private long _lastNumber;
     private bool _isRunning;
 
-    /// <summary>Creates a timer without a period, which is not set yet. Its disposal does not wait for a running callback.</summary>
+    /// <summary>Creates an unarmed one-shot timer. Disposing it does not wait for a running callback.</summary>
     public ITimer CreateTimer(Action callback) => new Deadline(this, callback);
 
     private bool Set(Deadline deadline, TimeSpan delay)
@@ -78,7 +78,7 @@ internal sealed class DeadlineThread(Func<TimeSpan> now, Action<Action> startThr
     {
         public Action Callback => callback;
 
-        /// <summary>The place among the timers. The number tells timers of the same instant apart.</summary>
+        /// <summary>The sort key. The number breaks ties between timers with the same due time.</summary>
         public (TimeSpan DueAt, long Number) Order { get; set; }
 
         public bool IsDisposed { get; set; }

@@ -12,7 +12,9 @@ internal sealed class LeaseTokenSource : CancellationTokenSource
 {
     private static readonly bool HasHalves = ProbeHalves();
 
-    /// <summary>Cancels the token without its callbacks. Returns whether the caller must see to <see cref="RunCallbacks"/>.</summary>
+    /// <summary>
+    /// Cancels the token without running its callbacks. Returns whether the caller must arrange a call to <see cref="RunCallbacks"/>.
+    /// </summary>
     public bool TrySignal() => HasHalves ? TransitionToCancellationRequested(this) : !IsCancellationRequested;
 
     /// <summary>Runs the callbacks, after <see cref="TrySignal"/> has returned true.</summary>

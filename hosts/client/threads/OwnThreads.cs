@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The threads that the clients of a process have outside the thread pool.</summary>
+/// <summary>Dedicated threads that keep clients working during thread pool starvation.</summary>
 internal static class OwnThreads
 {
     public static DeadlineThread Deadlines { get; } =
@@ -20,19 +20,22 @@ internal static class OwnThreads
         }
         catch (OutOfMemoryException)
         {
-            // A starved pool grows until the process has reached its limit of threads. Late is then better than never.
+            // The process has hit its thread limit, which a starved pool can cause. Fall back to the pool, even though the action may run
+            // late.
             ThreadPool.UnsafeQueueUserWorkItem(static run => run(), run, preferLocal: false);
         }
     }
 
-    /// <summary>Starts a thread for the callbacks of tokens. Code after an await that a callback ends runs in the pool.</summary>
-    /// <remarks>Otherwise that code would run inside the callback, and linked tokens would stay uncancelled until it returns.</remarks>
+    /// <summary>Starts a thread for cancellation callbacks. Await continuations that a callback triggers run on the thread pool.</summary>
+    /// <remarks>
+    /// Otherwise a continuation would run inline in the callback, and delay the cancellation of linked tokens until it returns.
+    /// </remarks>
     public static void StartForCallbacks(Action run) => Start("Quorate tokens", () =>
     {
         SynchronizationContext.SetSynchronizationContext(new NoInlining());
         run();
     });
 
-    /// <summary>A task inlines no await on a thread whose context has a derived type.</summary>
+    /// <summary>Prevents inlining: tasks do not run await continuations inline under a derived SynchronizationContext.</summary>
     private sealed class NoInlining : SynchronizationContext;
 }

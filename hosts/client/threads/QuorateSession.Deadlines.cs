@@ -9,11 +9,13 @@ public sealed partial class QuorateSession
     private readonly CallbackThreads? _callbackThreads;   // null unless the clock is the real one
     private readonly List<Action> _dueCallbacks = [];
 
-    /// <summary>How long before its deadline a lease ends. A real timer is always a little late, and the token must not be.</summary>
+    /// <summary>
+    /// How long before its deadline a lease ends. This compensates for timer latency, so that the token is cancelled by the deadline.
+    /// </summary>
     private TimeSpan FenceLead =>
         _callbackThreads is null ? TimeSpan.Zero : new(Math.Min(_options.SessionTimeout.Ticks / 100, FenceLeadMax.Ticks));
 
-    /// <summary>Creates a timer without a period, which is not set yet. Its callback must not block, or call the application.</summary>
+    /// <summary>Creates an unarmed one-shot timer. Its callback must not block, or call the application.</summary>
     internal ITimer CreateDeadline(Action callback) => _callbackThreads is null
         ? Time.CreateTimer(_ => callback(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan)
         : OwnThreads.Deadlines.CreateTimer(callback);
@@ -47,7 +49,9 @@ public sealed partial class QuorateSession
 
     internal void RunCallbacks(LeaseTokenSource source) => Callbacks.Call(static source => source.RunCallbacks(), source);
 
-    /// <summary>Hands over the callbacks of an event together, so that no token has to wait for the start of a thread.</summary>
+    /// <summary>
+    /// Posts an event's cancellation callbacks as one batch, so that starting a thread does not delay cancelling other tokens.
+    /// </summary>
     private void PostDueCallbacks()
     {
         if (_dueCallbacks.Count == 0)
@@ -56,7 +60,9 @@ public sealed partial class QuorateSession
         _dueCallbacks.Clear();
     }
 
-    /// <summary>Waits for the callbacks of cancelled tokens. The time is limited, because one of them may be the caller.</summary>
+    /// <summary>
+    /// Waits for the callbacks of cancelled tokens. The timeout prevents a deadlock if the caller is one of those callbacks.
+    /// </summary>
     internal async Task WaitForCallbacks()
     {
         if (_callbackThreads is not null)

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate;
 
-/// <summary>What Linux tells about processes and files, as far as .NET does not pass it on.</summary>
+/// <summary>Linux process and file information that .NET does not expose.</summary>
 [SupportedOSPlatform("linux")]
 internal static partial class Linux
 {
@@ -13,7 +13,7 @@ internal static partial class Linux
     private const int ClosedAfterWrite = 0x8, MovedHere = 0x80;
     private const short Readable = 1;
 
-    /// <summary>The position of field 22 of /proc/PID/stat, counted from the field behind the name.</summary>
+    /// <summary>The index of starttime (field 22 of /proc/PID/stat), counted from the first field after the process name.</summary>
     private const int StartTimeField = 19;
 
     private static readonly int NoFollow =
@@ -43,7 +43,7 @@ internal static partial class Linux
     {
         try
         {
-            // This line has a pid for each namespace from that of /proc down to that of this process.
+            // NSpid lists one pid per nested namespace, so a single pid means that /proc belongs to this process's namespace.
             var isOwnProc = File.ReadLines("/proc/self/status").Contains($"NSpid:\t{Environment.ProcessId}");
             return isOwnProc ? ReadStartTime(pid.ToString(CultureInfo.InvariantCulture)) : null;
         }
@@ -53,10 +53,10 @@ internal static partial class Linux
         }
     }
 
-    /// <summary>Returns a pidfd, which is readable once all threads of the process have ended; null if there is none to be had.</summary>
+    /// <summary>Returns a pidfd, which is readable once all threads of the process have exited; null if pidfd_open fails.</summary>
     public static SafeFileHandle? OpenProcess(int pid) => Handle((int)SystemCall(PidfdOpen, pid, 0));
 
-    /// <summary>Returns whether no process has a pid. Unlike /proc, this cannot hide the processes of other users.</summary>
+    /// <summary>Returns whether a pid is unused. Unlike /proc, which can hide other users' processes, kill(pid, 0) sees them all.</summary>
     public static bool IsFree(int pid) => Kill(pid, 0) != 0 && Marshal.GetLastPInvokeError() == NoSuchProcess;
 
     /// <summary>Waits until one of the descriptors is readable, and returns whether one is.</summary>
@@ -68,11 +68,13 @@ internal static partial class Linux
             && requests.Any(static request => (request.Results & Readable) != 0);
     }
 
-    /// <summary>Returns the status of a name in a folder, without following a symbolic link; null if there is none.</summary>
+    /// <summary>Returns a file's status without following a symbolic link; null if statx fails.</summary>
     public static FileStatus? StatusOf(string path) =>
         Statx(CurrentFolder, path, OfLinkItself, BasicStatus, out var status) == 0 ? status : null;
 
-    /// <summary>Reads a file, provided that it still has the status. Neither a link nor a pipe in its place can lead it astray.</summary>
+    /// <summary>
+    /// Reads a file if it still matches the given status. Safe even if the file has been swapped for a symbolic link or a FIFO.
+    /// </summary>
     /// <exception cref="IOException">The file cannot be read, or has changed.</exception>
     public static byte[] Read(string path, FileStatus status)
     {
@@ -87,7 +89,10 @@ internal static partial class Linux
     /// <summary>Returns an inotify descriptor for <see cref="AwaitNewFiles"/>; null if the user has too many.</summary>
     public static SafeFileHandle? OpenNotifications() => Handle(InotifyInit(NonBlocking | CloseOnExec));
 
-    /// <summary>Makes the descriptor unreadable until the next file appears in a folder, also in one that was created again.</summary>
+    /// <summary>
+    /// Consumes pending inotify events and watches a directory for new files. The watch is added on every call, in case the directory was
+    /// recreated.
+    /// </summary>
     public static void AwaitNewFiles(SafeFileHandle notifications, string folder)
     {
         var descriptor = (int)notifications.DangerousGetHandle();
@@ -104,7 +109,7 @@ internal static partial class Linux
 
     private static long ReadStartTime(string process)
     {
-        var stat = File.ReadAllText($"/proc/{process}/task/{process}/stat");   // QEMU makes up /proc/self/stat, but not this file
+        var stat = File.ReadAllText($"/proc/{process}/task/{process}/stat");   // QEMU emulates /proc/self/stat, but not this file
         var fields = stat[(stat.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return long.TryParse(fields.ElementAtOrDefault(StartTimeField), CultureInfo.InvariantCulture, out var ticks)
             ? ticks

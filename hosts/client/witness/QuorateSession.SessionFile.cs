@@ -2,18 +2,21 @@ using System.Runtime.Versioning;
 
 namespace Quorate;
 
-// The client's part in QuorateOptions.SessionDirectory: its own file, and those of its predecessors.
+// Support for QuorateOptions.SessionDirectory: writing this session's file, and closing the sessions of processes that have exited.
 public sealed partial class QuorateSession
 {
     private string? _sessionFile;
 
-    /// <summary>Whether the session has a file. Servers in this process end with it, and a simulation must not touch real files.</summary>
+    /// <summary>
+    /// Whether to write a session file. In-memory servers need none because they exit with this process, and a simulation must not touch
+    /// real files.
+    /// </summary>
     [SupportedOSPlatformGuard("linux")]
     private bool UsesSessionDirectory => OperatingSystem.IsLinux() && _options.SessionDirectory is not null && _transport is TcpTransport;
 
     /// <summary>
-    /// Closes the sessions that dead processes of this user had with these servers. Waits for that, so that the caller finds their locks
-    /// free, but not for a lock delay, and for at most <see cref="QuorateOptions.CloseTimeout"/>.
+    /// Closes the sessions that this user's exited processes left on these servers. Waits up to <see cref="QuorateOptions.CloseTimeout"/>,
+    /// so that the caller finds their locks free. Does not wait for sessions that have a lock delay.
     /// </summary>
     private async Task ClosePredecessors(CancellationToken cancellationToken)
     {
@@ -33,7 +36,7 @@ public sealed partial class QuorateSession
             }
             catch (Exception e) when (e is IOException or FormatException)
             {
-                // That session is left to a witness, or to its timeout.
+                // Leave that session to be closed by a witness, or to expire.
             }
         await Task.WhenAll(closings).WaitAsync(_options.CloseTimeout, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -55,7 +58,9 @@ public sealed partial class QuorateSession
         }
     }
 
-    /// <summary>Deletes the file of a session that is over for certain. Any other file stays, so that a witness ends the session.</summary>
+    /// <summary>
+    /// Deletes the session file. Call it only if the session is known to be closed or expired; otherwise a witness needs the file.
+    /// </summary>
     private void DeleteSessionFile()
     {
         if (_sessionFile is not null)

@@ -2,7 +2,9 @@ using System.Runtime.Versioning;
 
 namespace Quorate;
 
-/// <summary>The file with which a process lets its session end with it (hosts/docs/reference/session-files.md#the-session-file).</summary>
+/// <summary>
+/// The file that lets a witness close a session when its process exits (hosts/docs/reference/session-files.md#the-session-file).
+/// </summary>
 internal sealed record SessionFile(
     IReadOnlyList<ServerAddress> Servers, SessionId Session, ReadOnlyMemory<byte> Password, ProcessIdentity Owner, TimeSpan LockDelay)
 {
@@ -14,7 +16,7 @@ internal sealed record SessionFile(
 
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <summary>Creates a folder for the files of this user, unless it exists.</summary>
+    /// <summary>Creates the session directory with owner-only permissions, unless it exists.</summary>
     [SupportedOSPlatform("linux")]
     public static void CreateFolder(string folder) => Directory.CreateDirectory(folder, OwnerOnly | UnixFileMode.UserExecute);
 
@@ -22,7 +24,7 @@ internal sealed record SessionFile(
     /// <exception cref="FormatException">The text is invalid. The message never quotes it, because it may be a secret.</exception>
     public static SessionFile Parse(string text)
     {
-        // The last value of a file that was cut short could be the pid of another process.
+        // Reject a truncated file: a partial last value could be the pid of another process.
         if (!text.EndsWith('\n'))
             throw new FormatException("it does not end with a newline");
         var values = text.Split('\n').Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2)
@@ -58,7 +60,7 @@ internal sealed record SessionFile(
 
         """).ReplaceLineEndings("\n");
 
-    /// <summary>Writes the file, and returns its path. It is not flushed: after a loss of power it proves nothing.</summary>
+    /// <summary>Writes the file, and returns its path. No fsync is needed, because files from an earlier boot are ignored.</summary>
     [SupportedOSPlatform("linux")]
     public string WriteTo(string folder)
     {
@@ -88,7 +90,7 @@ internal sealed record SessionFile(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A file that stays costs the next witness a connection, and does no harm.
+            // A leftover file is harmless: it only costs the next witness one connection.
         }
     }
 

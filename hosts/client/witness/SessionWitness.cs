@@ -3,19 +3,19 @@ using System.Runtime.Versioning;
 namespace Quorate;
 
 /// <summary>
-/// A witness: it waits for the end of each process that has a session file in a folder, and closes its session. This is
-/// <c>quorate witness</c>. Without proof that a process has ended it does nothing, and the session timeout applies.
+/// Implements <c>quorate witness</c>: waits for each process that has a session file in a directory to exit, and closes its session.
+/// Without proof that the process has exited, it does nothing, and the session timeout applies.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class SessionWitness
 {
-    /// <summary>Each process and each close takes a descriptor, and one user must not be able to use them all up.</summary>
+    /// <summary>Keeps one user from exhausting the file descriptors. Each watched process and each pending close uses one.</summary>
     internal const int SessionsPerUserMax = 1000;
 
-    /// <summary>The longest time between two looks. Only a witness that gets no pidfd or no inotify descriptor depends on it.</summary>
+    /// <summary>The polling interval. It matters only if pidfd or inotify is unavailable.</summary>
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long a witness that stops waits for the closes that it has begun.</summary>
+    /// <summary>How long shutdown waits for pending session closes.</summary>
     private static readonly TimeSpan ClosingTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _folder;
@@ -27,15 +27,15 @@ internal sealed class SessionWitness
     private readonly List<(uint User, Task Done)> _closings = [];
     private HashSet<(string Path, Linux.FileStatus Status)> _seen = [];
 
-    /// <summary>Creates a witness, and its folder if that does not exist.</summary>
+    /// <summary>Creates a witness, and its directory if that does not exist.</summary>
     /// <param name="folder">The <see cref="QuorateOptions.SessionDirectory"/> of the clients.</param>
     /// <param name="options">
-    /// TLS, the credentials, and in <see cref="QuorateOptions.ConnectTimeout"/> how long to try to close a session. The files of other
-    /// users may lead only to the servers of the connection string; those of this user may lead to any.
+    /// The TLS options and credentials. <see cref="QuorateOptions.ConnectTimeout"/> limits how long to try to close a session. For other
+    /// users' files, only the servers in the connection string are contacted; this user's files may name any server.
     /// </param>
-    /// <param name="log">Gets a line for each file that is ignored and each process that has ended, on any thread.</param>
-    /// <exception cref="IOException">The folder cannot be created, or /proc does not show this process.</exception>
-    /// <exception cref="UnauthorizedAccessException">This user may not create or list the folder.</exception>
+    /// <param name="log">Receives a line for each ignored file and each exited process, on any thread.</param>
+    /// <exception cref="IOException">The directory cannot be created, or /proc does not show this process.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user may not create or list the directory.</exception>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
     public SessionWitness(string folder, QuorateOptions options, Action<string> log)
     {
@@ -45,12 +45,13 @@ internal sealed class SessionWitness
         _log = log;
         _servers = ConnectionString.Parse(options.ConnectionString).Servers;
         SessionFile.CreateFolder(_folder);
-        _ = Directory.EnumerateFiles(_folder).Any();   // fails now; later a folder that cannot be listed counts as empty
+        _ = Directory.EnumerateFiles(_folder).Any();   // fail fast: later scans treat an unreadable directory as empty
     }
 
-    /// <summary>Watches the folder, and blocks the calling thread until the token is cancelled. Call it once.</summary>
+    /// <summary>Watches the directory, and blocks the calling thread until the token is cancelled. Call it once.</summary>
     /// <param name="grace">
-    /// How much longer it stays while it watches a process or closes a session. What stops a witness often kills those processes next.
+    /// How long to keep running after a stop request while processes are watched or closes are pending. The shutdown that stops the witness
+    /// often kills those processes next.
     /// </param>
     /// <param name="stopping">Asks the witness to stop.</param>
     public void Run(TimeSpan grace, CancellationToken stopping)
@@ -76,7 +77,7 @@ internal sealed class SessionWitness
         ended.Cancel();
     }
 
-    /// <summary>Forgets the files that are gone or have changed, and reads each other file once.</summary>
+    /// <summary>Stops watching files that were deleted or changed, and reads new and changed files.</summary>
     private void Scan()
     {
         var files = WatchedSession.In(_folder).ToHashSet();
@@ -115,6 +116,8 @@ internal sealed class SessionWitness
         Log($"Process {session.File.Owner.Pid} has exited. Its session {session.File.Session} {result}");
     }
 
-    /// <summary>Logs a line. Other users choose the names of files, which must not be able to forge lines.</summary>
+    /// <summary>
+    /// Logs a line with control characters replaced, because other users choose the file names and could inject log lines.
+    /// </summary>
     private void Log(string line) => _log(string.Concat(line.Select(static letter => char.IsControl(letter) ? '?' : letter)));
 }

@@ -16,12 +16,14 @@ internal sealed class WatchedSession : IDisposable
     /// <param name="path">The file.</param>
     /// <param name="status">Its status.</param>
     /// <param name="scope">The scope of this process.</param>
-    /// <param name="allowed">The servers to which the file may lead; null for any. They get the identities of this process.</param>
+    /// <param name="allowed">
+    /// The servers that may be contacted; null for any. Restricted because they receive this process's credentials.
+    /// </param>
     /// <exception cref="IOException">The file is of no use here. The message says why.</exception>
     /// <exception cref="FormatException">The text is invalid.</exception>
     public WatchedSession(string path, Linux.FileStatus status, ProcessScope scope, IReadOnlyList<ServerAddress>? allowed)
     {
-        // A user who writes a file can put the pid of a dead process beside the password of a living one.
+        // Anyone who can write to the file could pair a dead process's pid with a live session's password.
         if (!status.IsPrivateFile || status.Size > SessionFile.BytesMax)
             throw new IOException($"it is not a regular file with one hard link, mode 0600 and at most {SessionFile.BytesMax} bytes");
         var file = SessionFile.Parse(Encoding.UTF8.GetString(Linux.Read(path, status)));
@@ -37,10 +39,10 @@ internal sealed class WatchedSession : IDisposable
 
     public SessionFile File { get; }
 
-    /// <summary>The pidfd of the process that had the owner's pid at the first look; null if Linux gave none.</summary>
+    /// <summary>The pidfd of the process that had the owner's pid when first checked; null if none could be opened.</summary>
     public SafeFileHandle? Process { get; private set; }
 
-    /// <summary>Returns the session files in a folder; none if it cannot be listed.</summary>
+    /// <summary>Returns the session files in a directory; none if it cannot be listed.</summary>
     public static List<(string Path, Linux.FileStatus Status)> In(string folder)
     {
         try
@@ -59,22 +61,23 @@ internal sealed class WatchedSession : IDisposable
         }
     }
 
-    /// <summary>Looks for the owner, and returns whether it has ended for certain.</summary>
+    /// <summary>Returns whether the session's owner has provably exited.</summary>
     public bool IsProvenDead()
     {
         var pid = File.Owner.Pid;
-        // In this order, an equal start time shows that the pidfd is that of the owner.
+        // Open the pidfd before reading the start time. A matching start time then proves that the pidfd refers to the owner, not to a
+        // reused pid.
         if (Process is null)
             (Process, _startTime) = (Linux.OpenProcess(pid), Linux.StartTimeOf(pid));
         var isGone = Process is null ? Linux.IsFree(pid) : Linux.AnyIsReadable([Process], TimeSpan.Zero);
         return ProofOfDeath.Exists(File.Owner, new(_scope, isGone, _startTime));
     }
 
-    /// <summary>Closes the session of a dead owner after its lock delay, and deletes the file. Returns the result in words.</summary>
+    /// <summary>Closes the session of a dead owner after its lock delay, and deletes the file. Returns the outcome for the log.</summary>
     public async Task<string> CloseAsync(QuorateOptions options, CancellationToken cancellationToken)
     {
         await Task.Delay(File.LockDelay, cancellationToken).ConfigureAwait(false);
-        // Only a look after the death shows that the owner has not deleted the file, to hand its session to another process.
+        // Recheck the file now that the owner has exited: it may have deleted the file to hand its session over to another process.
         if (Linux.StatusOf(_path) != _status)
             return "was left open because its file was removed.";
         try

@@ -138,7 +138,7 @@ public readonly record struct TransactionResult(ErrorCode Error, string? Path, S
 /// <summary>The exception that is thrown when an operation in a transaction fails. No changes were made.</summary>
 public sealed class TransactionFailedException : QuorateException
 {
-    /// <summary>The index of the check that a lease puts before the caller's first operation.</summary>
+    /// <summary>The index of the check that a lease inserts before the caller's first operation.</summary>
     internal const int GuardIndex = -1;
 
     /// <summary>Creates the exception for a failed operation.</summary>

@@ -3,8 +3,8 @@ namespace Quorate;
 /// <summary>Checks paths before they are sent, and adds and removes the chroot.</summary>
 internal static class ZnodePath
 {
-    /// <summary>Returns a path that is valid.</summary>
-    /// <exception cref="ArgumentException">It is not.</exception>
+    /// <summary>Validates a path and returns it.</summary>
+    /// <exception cref="ArgumentException">The path is invalid.</exception>
     public static string Checked(string path, bool isSequential = false)
     {
         ArgumentNullException.ThrowIfNull(path);
@@ -42,7 +42,7 @@ internal static class ZnodePath
     public static string? NameFault(string name) =>
         name.Length == 0 ? "is empty" : name.Contains('/', StringComparison.Ordinal) ? "contains a slash" : Fault("/" + name);
 
-    /// <summary>Whether a path needs no further checks, as most do not.</summary>
+    /// <summary>The fast path of validation: whether a path is printable ASCII with no trailing slash, "//" or "/.".</summary>
     private static bool IsPlain(ReadOnlySpan<char> path) =>
         path[^1] != '/' && !path.ContainsAnyExceptInRange(' ', '~')
         && !path.Contains("//", StringComparison.Ordinal) && !path.Contains("/.", StringComparison.Ordinal);

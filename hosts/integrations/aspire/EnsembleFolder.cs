@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace Aspire.Hosting;
 
-/// <summary>The temporary folder of an ensemble, which only its owner can read. It is deleted with the app host's services.</summary>
+/// <summary>A cluster's temporary directory, which only its owner can read. It is deleted with the app host's services.</summary>
 internal sealed class EnsembleFolder : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-aspire-");
@@ -16,7 +16,7 @@ internal sealed class EnsembleFolder : IDisposable
 
     public string SecretFile => Path.Combine(_folder.FullName, "peer-secret");
 
-    /// <summary>Returns the data folder of a member. A member that restarts gets the same folder.</summary>
+    /// <summary>Returns a member's data directory, which stays the same across member restarts.</summary>
     public string CreateDataDir(int id)
     {
         var data = _folder.CreateSubdirectory($"member-{id}");

@@ -4,7 +4,7 @@ using static Aspire.Hosting.QuorateResourceBuilder;
 
 namespace Aspire.Hosting;
 
-/// <summary>The state, health and console link of an ensemble, derived from its members.</summary>
+/// <summary>The state, health and console link of a cluster, derived from its members.</summary>
 internal sealed class EnsembleStatus(QuorateResource ensemble) : IHealthCheck
 {
     private volatile int _ready;
@@ -17,7 +17,7 @@ internal sealed class EnsembleStatus(QuorateResource ensemble) : IHealthCheck
             ready > all / 2 ? HealthStatus.Healthy : HealthStatus.Unhealthy, $"{ready} of {all} members are serving clients."));
     }
 
-    /// <summary>Updates the ensemble after each change of a member, until the app host stops.</summary>
+    /// <summary>Updates the cluster resource whenever a member's state changes, until the app host stops.</summary>
     public async Task FollowMembers(InitializeResourceEvent host, CancellationToken cancellationToken)
     {
         // Waits until the members have their ports. Aspire raises ConnectionStringAvailableEvent only for resources that it starts.
@@ -31,7 +31,7 @@ internal sealed class EnsembleStatus(QuorateResource ensemble) : IHealthCheck
             members[changed] = change.Snapshot;
             _ready = members.Values.Count(static member => member?.HealthStatus == HealthStatus.Healthy);
             var running = ensemble.Members.FirstOrDefault(member => members[member]?.State?.Text == KnownResourceStates.Running);
-            // A final state fails the resources that wait for the ensemble, as it should if the command is not installed.
+            // A terminal state fails the resources that wait for the cluster, which is intended if, for example, quorate is not installed.
             var hasEnded = members.Values.All(static member => KnownResourceStates.TerminalStates.Contains(member?.State?.Text));
             await host.Notifications.PublishUpdateAsync(ensemble, snapshot => snapshot with
             {

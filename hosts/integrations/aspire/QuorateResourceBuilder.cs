@@ -50,7 +50,7 @@ public static class QuorateResourceBuilder
             .OnInitializeResource((_, initializing, cancellationToken) => status.FollowMembers(initializing, cancellationToken));
     }
 
-    // A proxy would accept the connections of a stopped member, and so delay the failover of clients.
+    // Endpoints are not proxied: a proxy would accept connections for a stopped member, and so delay client failover.
     private static IResourceBuilder<ExecutableResource> AddMember(
         IDistributedApplicationBuilder builder, string name, string command, int? port) =>
         builder.AddExecutable(name, command, builder.AppHostDirectory, "serve")

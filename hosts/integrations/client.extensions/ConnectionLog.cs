@@ -21,7 +21,7 @@ internal static partial class ConnectionLog
         registry.EntryUnreadable = (path, reason) => EntryUnreadable(logger, path, reason);
     }
 
-    /// <summary>Logs an exception that a callback of the application has thrown. It must not end the application.</summary>
+    /// <summary>Logs an exception from an application callback. Never throws, because that would crash the application.</summary>
     public static void CallbackFailed(ILogger logger, Exception problem)
     {
         try

@@ -5,7 +5,10 @@ using OpenTelemetry.Trace;
 
 namespace Quorate;
 
-/// <summary>The services of a connection. They read the options when they are resolved, so a test can still change the settings.</summary>
+/// <summary>
+/// Registers a connection's services for dependency injection. They read the options when they are resolved, so a test can still change the
+/// settings.
+/// </summary>
 /// <param name="Key">The key of the services and the name of their options; null for the default connection.</param>
 internal sealed record ConnectionRegistration(string? Key)
 {

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Quorate;
 
-/// <summary>Some of the application's health checks, on which a registration or a leadership depends.</summary>
+/// <summary>Runs the application health checks that a service registration or a leader service depends on.</summary>
 internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckRegistration, bool> isIncluded, TimeProvider time)
 {
     /// <summary>The tag of the checks that this package adds.</summary>
@@ -22,7 +22,7 @@ internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckReg
 
     /// <summary>
     /// Returns the probe of the checks with the tag <c>ready</c>, or of all if none has it. Quorate's own checks are left out: an instance
-    /// that has lost the ensemble can still answer calls.
+    /// that cannot reach the cluster can still answer calls.
     /// </summary>
     public static HealthProbe Readiness(IServiceProvider services)
     {

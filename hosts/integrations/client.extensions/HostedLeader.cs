@@ -10,8 +10,8 @@ internal sealed partial class HostedLeader(
     private volatile Failure? _failure;
     private volatile Leadership? _running;
 
-    /// <summary>The last of some failures in a row.</summary>
-    /// <param name="Problem">What the service has thrown; null if it has returned early.</param>
+    /// <summary>The most recent of a series of consecutive failures.</summary>
+    /// <param name="Problem">The service's exception; null if it returned early.</param>
     /// <param name="Backoff">The backoff that followed.</param>
     private sealed record Failure(Exception? Problem, LeaderBackoff Backoff);
 
@@ -35,13 +35,15 @@ internal sealed partial class HostedLeader(
             return HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate.");
         var count = last.Backoff.Failures;
         var cause = last.Problem?.Message ?? "It returned before its cancellation token was cancelled.";
-        // Not unhealthy: the cause usually follows the leadership to every instance, and a load balancer would remove them all.
+        // Report Degraded, not Unhealthy: each instance usually fails the same way once it leads, and a load balancer would remove them
+        // all.
         return HealthCheckResult.Degraded($"{service} failed as the leader of {election.Path} ({count} in a row): {cause}", last.Problem);
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // The host stops its services one by one. The web server comes first, and one open request can use up the shutdown timeout.
+        // Stop as soon as shutdown begins. The host stops services sequentially, the web server first, so one open request could use up the
+        // shutdown timeout before stoppingToken is cancelled.
         var applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, applicationStopping);
         await Campaign(stopping.Token).ConfigureAwait(false);
@@ -74,7 +76,9 @@ internal sealed partial class HostedLeader(
         }
     }
 
-    /// <summary>Records a failure, and waits before the candidate rejoins. Without a problem, the service has returned early.</summary>
+    /// <summary>
+    /// Records a failure, and waits before the candidate rejoins. A null exception means that the service returned early.
+    /// </summary>
     private async Task BackOff(Exception? problem, CancellationToken stopping)
     {
         var backoff = LeaderBackoff.After(_failure?.Backoff, time);
@@ -142,7 +146,7 @@ internal sealed partial class HostedLeader(
         await resolve(scope.ServiceProvider).LeadAsync(leadership).ConfigureAwait(false);
     }
 
-    /// <summary>Logs why the leadership is over, unless it ends only because the service has.</summary>
+    /// <summary>Logs why leadership ended. Logs nothing if the service finished while it still held the lease.</summary>
     private void ReportEnd(Leadership leadership)
     {
         var reason = leadership.Handle.StopReason;

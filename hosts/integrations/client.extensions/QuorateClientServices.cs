@@ -192,7 +192,7 @@ public static class QuorateClientServices
         LeaseOptions? options, string? healthCheck, bool isJob = false)
     {
         var key = $"quorate_leader:{connectionKey}{path}";
-        // The second candidate would wait for as long as the first one leads, although it was added to run.
+        // Reject duplicates: two services in one election would exclude each other, although both were registered to run.
         if (services.Any(service => service.ServiceType == typeof(HostedLeader) && key.Equals(service.ServiceKey)))
             throw new ArgumentException(
                 $"Another leader service or job already uses the election {path}, and only one of them could run. " +

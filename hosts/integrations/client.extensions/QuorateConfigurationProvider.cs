@@ -11,7 +11,10 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan OptionalTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long required settings wait before the saved ones are used. Code that reads them once would keep old values.</summary>
+    /// <summary>
+    /// How long a required source waits for a server before using cached values. It waits because code that reads settings only at startup
+    /// would keep stale values.
+    /// </summary>
     private static readonly TimeSpan SavedTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
@@ -40,7 +43,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         _loop = Task.Run(Follow);
         if (WaitForFirst(FirstTimeout(hasSaved: saved is not null)) is not { } problem)
             return;
-        var isOutage = problem is ConnectionLossException or TimeoutException;   // a refusal must not be hidden by saved values
+        var isOutage = problem is ConnectionLossException or TimeoutException;   // cached values must not mask a rejection
         if (isOutage && saved is not null)
         {
             UseSaved(saved);
@@ -98,7 +101,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         Log.CacheMessage("No server responded at startup. Using the saved values until one does.");
     }
 
-    /// <summary>Waits for the first values, and returns why there are none; null if there are. Later values count as changes.</summary>
+    /// <summary>Waits for the initial load, and returns its error, or null on success. Values that arrive later trigger a reload.</summary>
     private Exception? WaitForFirst(TimeSpan timeout)
     {
         try
@@ -165,7 +168,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         }
     }
 
-    /// <returns>Whether the error is the outcome of the first load; false if there was one before.</returns>
+    /// <returns>True if the error fails the initial load; false if that load had already finished.</returns>
     private bool Fail(Exception problem)
     {
         var isFirst = _first.TrySetException(problem);
@@ -194,7 +197,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         }
         _hasReportedMissingRoot = false;
 
-        // Without a protected setting, the value of an earlier source would apply, such as the one for development.
+        // Do not silently skip unreadable settings: a value from an earlier source, such as a development default, would apply instead.
         string[] denied = [.. snapshot.Denied.Order(StringComparer.Ordinal)];
         if (denied.Length > 0 && !optional && Fail(new NoAuthException(OpCode.GetData, string.Join(", ", denied))))
             return;

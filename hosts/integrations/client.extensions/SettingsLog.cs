@@ -4,8 +4,8 @@ using System.Diagnostics;
 namespace Quorate;
 
 /// <summary>
-/// Log messages about configuration values from znodes. The configuration exists before the application's log; until then errors go to
-/// the trace, and warnings wait.
+/// Log messages about configuration values from znodes. The configuration exists before the application's log; until then errors go to the
+/// trace, and warnings are queued.
 /// </summary>
 internal sealed partial class SettingsLog(string path)
 {
@@ -45,7 +45,7 @@ internal sealed partial class SettingsLog(string path)
         WriteWarnings();
     }
 
-    /// <summary>Without a log, the warning also goes to standard error: a log may never be attached.</summary>
+    /// <summary>Queues a warning. If there is no logger yet, also writes it to standard error, because one may never be attached.</summary>
     private void WarnOfStaleSettings(string message)
     {
         if (_logger is null)

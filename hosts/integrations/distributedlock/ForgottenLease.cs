@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate;
 
-/// <summary>The release of a lock that nobody can dispose any more, which the DistributedLock library promises.</summary>
+/// <summary>Releases a lock that is garbage collected without being disposed, as the DistributedLock library promises.</summary>
 /// <remarks>
-/// It lives as long as the lease, and not the handle: an application may keep only the lease, for its fencing token. The client refers to
-/// the contender alone, so it does not keep the lease alive.
+/// This object's lifetime is tied to the lease, not the handle, because an application may keep only the lease, for its fencing token. The
+/// client refers to the contender alone, so it does not keep the lease alive.
 /// </remarks>
 internal sealed class ForgottenLease
 {
@@ -21,7 +21,7 @@ internal sealed class ForgottenLease
     /// <summary>Releases the lease once it is unreachable, unless it has ended by then.</summary>
     public static void ReleaseWhenCollected(LockLease lease)
     {
-        // No seed could repeat a garbage collection.
+        // Disabled in simulations, because garbage collection is not deterministic.
         if (SimulatedContext.IsSimulated || SimulatedContext.SimulatedTransport is not null)
             return;
         OfLeases.Add(lease, new(lease.Handle));

@@ -36,10 +36,10 @@ public static class FencingEndpoints
         return builder;
     }
 
-    // As a part of the endpoint, the middleware cannot be left out of the pipeline, and cannot run before the authorization.
+    // Wraps the endpoint itself, so that the check cannot be omitted from the pipeline or run before authorization.
     private static void AddMiddleware(EndpointBuilder endpoint)
     {
-        // If a group and its endpoint both name a resource, the endpoint wins. A second check could wait for the first check forever.
+        // If a group and its endpoint both name a resource, the endpoint wins. Two nested checks could deadlock.
         if (endpoint.RequestDelegate is not { } next || endpoint.Metadata.OfType<FencedResource>().ToList() is not [.., var inner] all)
             return;
         all.ForEach(resource => endpoint.Metadata.Remove(resource));

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate;
 
-/// <summary>The check of a request's fencing token, and its responses: hosts/docs/dotnet/fencing.md#the-http-protocol.</summary>
+/// <summary>Checks a request's fencing token, and writes the error responses. See hosts/docs/dotnet/fencing.md#the-http-protocol.</summary>
 internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<FencingMiddleware> logger)
 {
     public async Task InvokeAsync(HttpContext context, string resource, RequestDelegate next)
@@ -21,7 +21,7 @@ internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<Fenci
             return;
         }
 
-        // A leader that is paused in the middle of its request must not hold the resource.
+        // Buffer the body before locking the resource, so that a leader that pauses mid-upload does not block its successor.
         context.Request.EnableBuffering();
         await context.Request.Body.DrainAsync(context.RequestAborted);
         context.Request.Body.Position = 0;
@@ -62,7 +62,7 @@ internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<Fenci
         return Results.Problem(
             statusCode: StatusCodes.Status409Conflict,
             title: "Stale fencing token",
-            // The exception can name a row or a later receiver. The caller knows only the resource of this endpoint.
+            // Report this endpoint's resource. The original exception may name an internal row or a downstream service's resource.
             detail: new StaleFencingTokenException(resource, stale.Token, stale.HighestToken).Message,
             // Tokens are text, because they exceed the precision of a double.
             extensions: [new("resource", resource), new("token", FencingHeaders.Format(stale.Token)), new("highestToken", highest)])

@@ -20,7 +20,7 @@ public static class FencingServices
     {
         ArgumentNullException.ThrowIfNull(fence);
         ArgumentNullException.ThrowIfNull(createConnection);
-        // AddProblemDetails provides the JSON of a refusal in trimmed applications.
+        // AddProblemDetails lets trimmed applications serialize the error responses.
         return services.AddProblemDetails()
             .AddSingleton<ITokenStore>(provider => new TokenStore(fence, () => createConnection(provider)))
             .AddSingleton<FencingMiddleware>();

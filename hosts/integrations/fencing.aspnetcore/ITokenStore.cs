@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The highest tokens of a web service: in a database, or in its model during a chaos test.</summary>
+/// <summary>Stores the highest fencing token of each resource, in a real database or, in chaos tests, a simulated one.</summary>
 internal interface ITokenStore
 {
     /// <summary>Records a token, and runs its request while no other request of the resource runs.</summary>

@@ -11,13 +11,15 @@ namespace Quorate;
 /// </remarks>
 internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnection) : ITokenStore, IDisposable
 {
-    /// <summary>Separates these rows from those that an endpoint guards itself. Otherwise it would wait for its own request.</summary>
+    /// <summary>
+    /// Separates these rows from the rows that endpoint code guards itself, which would otherwise deadlock with its own request.
+    /// </summary>
     private const string RowPrefix = "http:";
 
     private readonly PartitionedRateLimiter<string> _waiting = PartitionedRateLimiter.Create<string, string>(
         static key => RateLimitPartition.GetConcurrencyLimiter(key, static _ => new() { PermitLimit = 1, QueueLimit = int.MaxValue }));
 
-    // The transaction that holds the row is idle for as long as the request runs.
+    // No idle timeout: the transaction that locks the row is idle for as long as the request runs.
     private readonly SqlFence _holdingFence = fence.WithIdleTimeout(Timeout.InfiniteTimeSpan);
 
     private volatile bool _hasTable;
@@ -29,14 +31,14 @@ internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnec
         await using var connection = createConnection();
         await OpenAsync(connection, cancellationToken);
 
-        // The token must outlast a crash in the middle of the request, as the effects of the request do.
+        // Commit the token first: it must survive a crash during the request, because the request's effects may survive too.
         await using (var recording = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancellationToken))
         {
             await fence.GuardAsync(recording, RowPrefix + resource, token, cancellationToken);
             await recording.CommitAsync(cancellationToken);
         }
 
-        // A higher token may have come since the commit. This transaction changes nothing: it holds the row while the request runs.
+        // Check again, because a higher token may have been committed since. This transaction only locks the row while the request runs.
         await using var holding = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancellationToken);
         await _holdingFence.GuardAsync(holding, RowPrefix + resource, token, cancellationToken);
         await request();

@@ -34,7 +34,7 @@ public sealed class FencingInterceptor(SqlFence fence) : IDbCommandInterceptor, 
         DbCommand command, CommandEventData eventData, InterceptionResult<int> result, CancellationToken cancellationToken) =>
         GuardAsync(eventData, result, cancellationToken);
 
-    // By default, a single statement is saved without a transaction.
+    // The guard needs a transaction, but by default EF Core saves a single statement without one.
     private static InterceptionResult<int> RequireTransaction(DbContextEventData saving, InterceptionResult<int> result)
     {
         if (saving.Context?.Database is { AutoTransactionBehavior: AutoTransactionBehavior.WhenNeeded } database)

@@ -27,8 +27,8 @@ public sealed class FencingScope : IDisposable
     /// <summary>Begins a scope. Dispose it in the same method.</summary>
     /// <param name="resource">
     /// The case-sensitive name of the protected resource. All holders of a lock must use the same name, and each lock needs its own. The
-    /// path that you pass to the lock or election is a good choice; the lease's path is not, because it differs for each holder. The name
-    /// is not sent over HTTP, where the receiver chooses the resource.
+    /// lease's <c>Path</c> is a good choice; its <c>HolderPath</c> is not, because it differs for each holder. The name is not sent over
+    /// HTTP, where the receiver chooses the resource.
     /// </param>
     /// <param name="token">The fencing token of a lock or leadership.</param>
     /// <exception cref="ArgumentException">The resource is empty.</exception>

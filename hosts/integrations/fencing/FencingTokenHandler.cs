@@ -31,7 +31,7 @@ public sealed class FencingTokenHandler : DelegatingHandler
 
     private static HttpResponseMessage ThrowIfRefused(HttpRequestMessage request, HttpResponseMessage response)
     {
-        // Applications answer 409 for reasons of their own, such as a duplicate order.
+        // Require the fencing headers, because applications also return 409 for other reasons, such as a duplicate order.
         if (response.StatusCode != HttpStatusCode.Conflict
             || !FencingHeaders.TryParse(ValueOf(request.Headers, FencingHeaders.Token), out var token)
             || !FencingHeaders.TryParse(ValueOf(response.Headers, FencingHeaders.HighestToken), out var highest))

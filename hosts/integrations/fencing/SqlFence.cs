@@ -16,7 +16,7 @@ public sealed class SqlFence
 
     private SqlFence(string createTable, string guard) => (CreateTableSql, GuardSql) = (createTable, guard);
 
-    // IF NOT EXISTS alone fails if two sessions run it at once, or if the user may not create tables.
+    // IF NOT EXISTS alone fails if two sessions run it concurrently, or if the user may not create tables.
     private SqlFence(int idleMilliseconds) => (_isPostgreSql, CreateTableSql, GuardSql) = (
         true,
         """

@@ -51,7 +51,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         },
         cancellationToken);
 
-    // The table's znode remains. A new znode would repeat the etags of the old table.
+    // Keep the table's znode: recreating it would reset its version and reuse old etags.
     public Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) => RunIdempotent(
         async (session, cancel) =>
         {
@@ -82,7 +82,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
     /// <summary>Reads the rows of a single version of the table: the version is the same before and after the reads.</summary>
     private async Task<MembershipTableData> Read(QuorateSession session, SiloAddress? only, CancellationToken cancel)
     {
-        // The server of this client may lack a change that another silo has already announced.
+        // Sync first, because this client's server may not yet have applied a change that another silo has announced.
         await session.SyncAsync(cancel);
         while (true)
         {
@@ -137,8 +137,8 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         cancellationToken, isIdempotent: true);
 
     /// <summary>
-    /// Runs an operation across lost connections and sessions. A change of a row with an unknown outcome fails, because a retry would
-    /// report a conflict with itself. Orleans then reads the table again.
+    /// Runs an operation, retrying after connection or session loss. A row change with an unknown outcome is not retried, because the retry
+    /// could conflict with its own first attempt. It fails instead, and Orleans rereads the table.
     /// </summary>
     private async Task<T> Run<T>(
         Func<QuorateSession, CancellationToken, Task<T>> operation, CancellationToken cancellationToken, bool isIdempotent = false)
@@ -183,6 +183,6 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
 
     private static string EtagOf(Stat stat) => stat.Version.ToString(CultureInfo.InvariantCulture);
 
-    // No sign is allowed, because -1 would match each version.
+    // No sign is allowed, because -1 would match any version.
     private static int VersionOf(string etag) => int.Parse(etag, NumberStyles.None, CultureInfo.InvariantCulture);
 }

@@ -17,7 +17,9 @@ internal sealed record SiloRow(
             [.. (silo.SuspectTimes ?? []).Select(static vote => new Vote(vote.Item1.ToParsableString(), vote.Item2))]),
         Json);
 
-    /// <summary>Decodes a row. Another silo may have written it with an old heartbeat, so the later time counts.</summary>
+    /// <summary>
+    /// Decodes a row. Another silo may have written it with an old heartbeat, so the later of the two timestamps is used.
+    /// </summary>
     public static MembershipEntry Decode(byte[] data, DateTime heartbeat)
     {
         var row = JsonSerializer.Deserialize<SiloRow>(data, Json)!;

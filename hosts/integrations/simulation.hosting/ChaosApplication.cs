@@ -18,7 +18,7 @@ public sealed class ChaosApplication
     /// <summary>Runs in the process when its host is built, before <c>Main</c> goes on.</summary>
     internal Action<IServiceProvider>? HostBuilt { get; set; }
 
-    /// <summary>The assembly of <c>Main</c>; null for a function of the test.</summary>
+    /// <summary>The assembly of <c>Main</c>; null if the test supplied a delegate instead.</summary>
     internal Assembly? Assembly { get; set; }
 
     /// <summary>Whether the application is known to start a generic host, even before it has begun to build one.</summary>

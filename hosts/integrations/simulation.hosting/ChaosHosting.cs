@@ -73,7 +73,9 @@ public static class ChaosHosting
         return world.ChaosRun.ResourceOf(name, () => new ChaosSqlDatabase(world.ChaosRun, name));
     }
 
-    /// <summary>Finds a project among those that the test refers to. The targets of this package list them.</summary>
+    /// <summary>
+    /// Returns the directory of a project that the test project references. This package's MSBuild targets supply the list.
+    /// </summary>
     private static string? ProjectFolderOf(string assembly)
     {
         var projects = AppContext.GetData("Quorate.Simulation.Projects") as string ?? "";

@@ -3,7 +3,7 @@ using Xunit.v3;
 
 namespace Shop.Tests;
 
-/// <summary>A mark for chaos tests of applications, which are skipped on a newer runtime.</summary>
+/// <summary>Skips application chaos tests on runtimes newer than .NET 10.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class NeedsDotnet10Attribute : BeforeAfterTestAttribute
 {

@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Shop.Tests;
 
-/// <summary>The nine processes of the shop, its database and three servers, in two minutes of faults and 90 seconds without.</summary>
+/// <summary>
+/// Simulates the shop's nine processes, its database and three servers: two minutes with faults, then 90 seconds without.
+/// </summary>
 public static class ShopWorld
 {
     private const int Customers = NightlyBilling.Customers;

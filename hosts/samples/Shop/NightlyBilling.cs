@@ -23,7 +23,7 @@ public sealed class NightlyBilling(QuorateConnection quorate, Store store, ILogg
             await SaveAsync(step, run.Leadership, cancellationToken);
             var isCatchingUp = DateTimeOffset.UtcNow - run.DueTime > TimeSpan.FromMinutes(1);
             if (!isCatchingUp)
-                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);   // leaves the database to the orders
+                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);   // throttle, so that orders can use the database
             if (!run.Leadership.MayAct)
                 return;   // after a pause of the process, the cancellation can come late
             await store.AddBillAsync(new(step.Id, step.Period, step.Customer), run.Leadership.FencingToken, cancellationToken);

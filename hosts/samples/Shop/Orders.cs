@@ -13,7 +13,7 @@ public sealed class Orders(QuorateConnection quorate, Store store, ILogger<Order
         if (lease is not { MayAct: true })
             return Results.StatusCode(StatusCodes.Status503ServiceUnavailable);
 
-        // The read has the token too. After it, the store refuses a late write of the previous holder, which this one has not seen.
+        // The read is fenced too, so that the store rejects any delayed write from the previous lock holder after this point.
         var payments = await store.ReadPaymentsAsync(order, lease.FencingToken, lease.CancellationToken);
 
         // A caller that got no answer sends the same payment again.

@@ -4,7 +4,10 @@ using Quorate;
 
 namespace Shop;
 
-/// <summary>A worker that ships its share of the partitions. The group says who should own a partition, and its lock who does.</summary>
+/// <summary>
+/// A worker that ships its share of the partitions. Group membership assigns the partitions, and a lock per partition enforces a single
+/// owner.
+/// </summary>
 public sealed class Shipping(QuorateConnection quorate, Store store, ILogger<Shipping> log) : BackgroundService
 {
     public static IReadOnlyList<string> Partitions { get; } = [.. Enumerable.Range(0, 8).Select(number => $"partition-{number}")];

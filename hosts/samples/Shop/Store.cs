@@ -5,7 +5,7 @@ using Quorate;
 namespace Shop;
 
 /// <summary>
-/// The SQLite database that all processes share. It refuses a fencing token that is lower than the highest one of the same order, job or
+/// The SQLite database that all processes share. It rejects a fencing token that is lower than the highest seen for the same order, job or
 /// partition.
 /// </summary>
 public sealed class Store(IConfiguration settings)

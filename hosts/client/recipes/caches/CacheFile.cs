@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace Quorate;
 
-/// <summary>A file with the last known list of some znodes, for a start during an outage. Only its owner can read it.</summary>
+/// <summary>
+/// Caches the last known znode list on disk, so that an application can start during an outage. Only the file's owner can read it.
+/// </summary>
 internal sealed class CacheFile : IDisposable
 {
     private readonly Lock _gate = new();
@@ -14,22 +16,22 @@ internal sealed class CacheFile : IDisposable
     private bool _isUnsaved, _isSaving, _hasFailed, _isDisposed;
 
     /// <param name="store">The directory. It is created if necessary.</param>
-    /// <param name="connectionString">The ensemble and the chroot. The order of the servers does not matter.</param>
-    /// <param name="list">What tells this list from the others of that ensemble.</param>
+    /// <param name="connectionString">The cluster's servers and the chroot. The order of the servers does not matter.</param>
+    /// <param name="list">The key that distinguishes this list from others in the same cluster.</param>
     public CacheFile(CacheStore store, string connectionString, string list)
     {
         _store = store;
-        // The file is read when no server answers, so only their addresses can tell staging from production.
+        // Key the file by the server addresses: it is read when no server responds, so nothing else distinguishes staging from production.
         var (servers, chroot) = ConnectionString.Parse(connectionString);
         var addresses = servers.Select(static server => server.ToString().ToUpperInvariant()).Distinct().Order(StringComparer.Ordinal);
         _file = store.FileOf($"{string.Join(',', addresses)}{chroot}\n{list}");
         _timer = store.Time.CreateTimer(_ => Save(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Returns whether the last confirmed list still follows changes.</summary>
+    /// <summary>Returns whether the last confirmed list is still being kept up to date.</summary>
     public required Func<bool> IsCurrent { get; init; }
 
-    /// <summary>Gets a message when the file cannot be read or written.</summary>
+    /// <summary>Called with a message when the file cannot be read or written.</summary>
     public required Action<string> Report { get; init; }
 
     /// <summary>Saves a list that the servers have confirmed, in the background.</summary>
@@ -72,7 +74,7 @@ internal sealed class CacheFile : IDisposable
         }
     }
 
-    /// <summary>Writes the newest list. A slow disk holds up one thread, and no change of the view.</summary>
+    /// <summary>Writes the newest list, outside the lock. A slow disk blocks at most one thread, and never delays view updates.</summary>
     private void Save()
     {
         for (var isFirst = true; ; isFirst = false)
@@ -93,7 +95,10 @@ internal sealed class CacheFile : IDisposable
         }
     }
 
-    /// <summary>Windows cannot replace a file while another process reads it, and the next save may be minutes away.</summary>
+    /// <summary>
+    /// Renames the temporary file into place. Retries on Windows, where that fails while another process is reading the file, because the
+    /// next save may be minutes away.
+    /// </summary>
     private void ReplaceWith(string temporary)
     {
         for (var retries = OperatingSystem.IsWindows() ? 50 : 0; ; retries--)
@@ -142,10 +147,10 @@ internal sealed class CacheFile : IDisposable
     }
 }
 
-/// <summary>The file of a list.</summary>
+/// <summary>The JSON contents of a cache file.</summary>
 /// <param name="CurrentAt">When the list was last known to be current.</param>
 /// <param name="Children">The data of each child, by its name.</param>
-/// <param name="MaxAge">How long its writer uses it. Another program in the same directory does not delete it earlier.</param>
+/// <param name="MaxAge">The writer's maximum cache age. Other programs that share the directory do not delete the file earlier.</param>
 internal sealed record SavedList(DateTimeOffset CurrentAt, Dictionary<string, byte[]> Children, TimeSpan? MaxAge = null);
 
 [JsonSourceGenerationOptions(

@@ -56,7 +56,7 @@ internal sealed partial class CacheStore(string root, TimeSpan maxAge, TimeProvi
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            // Saving a list reports an unusable directory.
+            // Ignored here, because the failed save already reports an unusable directory.
         }
     }
 
@@ -85,7 +85,9 @@ internal sealed partial class CacheStore(string root, TimeSpan maxAge, TimeProvi
         return age > maxAge && age > saved.MaxAge.GetValueOrDefault();
     }
 
-    /// <summary>Reads a file, unless another user has put it there, as anybody can in a directory below /tmp.</summary>
+    /// <summary>
+    /// Reads a file. On Linux, rejects a file owned by another user, who could have planted it in a directory such as /tmp.
+    /// </summary>
     private static byte[] ReadOwnFile(string file)
     {
         if (!OperatingSystem.IsLinux())

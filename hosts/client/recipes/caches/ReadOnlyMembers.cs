@@ -1,7 +1,9 @@
 namespace Quorate;
 
-/// <summary>Reads from a member without a leader. They have their own connection, which is open only while one of them waits.</summary>
-/// <remarks>The application's connection accepts no such member: its locks and writes need a majority.</remarks>
+/// <summary>
+/// Reads from read-only members, which have no leader. Uses a separate connection that is open only while a read is pending.
+/// </summary>
+/// <remarks>The application's own connection never uses read-only members, because its locks and writes need a majority.</remarks>
 internal sealed class ReadOnlyMembers(QuorateConnection main)
 {
     private const int ReadsAtOnce = 256;
@@ -30,7 +32,7 @@ internal sealed class ReadOnlyMembers(QuorateConnection main)
                     }
                     catch (QuorateException lost) when (lost is ConnectionLossException or SessionExpiredException)
                     {
-                        break;   // again, with this session if it still exists
+                        break;   // retry, in the same session if it is still alive
                     }
         }
         finally

@@ -8,7 +8,10 @@ namespace Quorate;
 /// </summary>
 internal sealed class RecentChanges
 {
-    /// <summary>Bounds the memory. A reader that is further behind compares all znodes, which is about this many per change.</summary>
+    /// <summary>
+    /// Keeps one changed path per this many znodes, to bound memory. A reader that falls further behind compares all znodes, which costs at
+    /// most about this many comparisons per missed change.
+    /// </summary>
     private const int ZnodesPerPath = 4;
 
     private readonly ImmutableList<string> _paths;

@@ -9,7 +9,7 @@ internal static class CuratorEntries
 {
     private const string JavaClass = "@class";
 
-    /// <summary>The longest endpoint from a uriSpec, which can repeat a long variable thousands of times.</summary>
+    /// <summary>Limits the length of an expanded uriSpec, which could repeat a long variable thousands of times.</summary>
     private const int ExpandedLengthMax = 8192;
 
     /// <inheritdoc cref="ServiceInstance.Encode()"/>
@@ -61,7 +61,7 @@ internal static class CuratorEntries
         {
             "scheme" => isSecure ? "https" : "http",
             "address" => Host(),
-            // Otherwise the usual {scheme}://{address}:{port} would lead to the plain port with TLS.
+            // Otherwise the usual {scheme}://{address}:{port} would combine https with the plaintext port.
             "port" when isSecure && parts.Contains(("scheme", true)) => Field("sslPort"),
             "port" or "name" or "id" => Field(part.Text),
             "ssl-port" => Field("sslPort"),

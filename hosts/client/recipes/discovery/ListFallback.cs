@@ -1,12 +1,14 @@
 namespace Quorate;
 
 /// <summary>
-/// The children of a znode for a caller that starts without a majority: from the file of an earlier run, then from a read-only member.
-/// It also keeps that file up to date.
+/// Provides a znode's children when the application starts while no majority is available: first from the cache file, then from a read-only
+/// member. Also keeps the cache file up to date.
 /// </summary>
 internal sealed class ListFallback : IDisposable
 {
-    /// <summary>How long a majority has to answer. Without it, each start would begin with an old list.</summary>
+    /// <summary>
+    /// How long to wait for a majority before falling back. Without this delay, every startup would begin with a stale list.
+    /// </summary>
     private static readonly TimeSpan MajorityTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
@@ -18,9 +20,9 @@ internal sealed class ListFallback : IDisposable
 
     /// <param name="registry">The registry.</param>
     /// <param name="path">The path of the znode.</param>
-    /// <param name="hasData">Whether the data of the children are needed, or only their names.</param>
-    /// <param name="use">Gets each list that is found. It is not called after <see cref="Confirmed"/> has returned.</param>
-    /// <param name="isCurrent">Returns whether the last confirmed list still follows changes.</param>
+    /// <param name="hasData">Whether the children's data is needed, or only their names.</param>
+    /// <param name="use">Receives each fallback list. It is not called after <see cref="Confirmed"/> has returned.</param>
+    /// <param name="isCurrent">Returns whether the last confirmed list is still being kept up to date.</param>
     public ListFallback(ServiceRegistry registry, string path, bool hasData, Action<Dictionary<string, byte[]>> use, Func<bool> isCurrent)
     {
         _registry = registry;
@@ -32,7 +34,7 @@ internal sealed class ListFallback : IDisposable
 
     private TimeProvider Time => _registry.Connection.Time;
 
-    /// <summary>Ends the search, because a majority has answered, and saves its list in the background.</summary>
+    /// <summary>Cancels the fallback, because a majority has answered, and saves its list in the background.</summary>
     public void Confirmed(Dictionary<string, byte[]> list)
     {
         lock (_gate)
@@ -41,7 +43,7 @@ internal sealed class ListFallback : IDisposable
         _file?.Confirmed(list);
     }
 
-    /// <summary>Reports, once until the next list, that the last list stays in use.</summary>
+    /// <summary>Reports that a refresh was rejected and the last list stays in use. Reports only once until a refresh succeeds.</summary>
     public void Refused(QuorateException refusal)
     {
         if (!Interlocked.Exchange(ref _isRefused, true))
@@ -71,7 +73,7 @@ internal sealed class ListFallback : IDisposable
         }
         catch (Exception problem) when (problem is OperationCanceledException or QuorateException or ObjectDisposedException)
         {
-            // A majority has answered, or will refuse the list as well.
+            // Either the fallback is no longer needed, or the main connection will get the same error.
         }
     }
 

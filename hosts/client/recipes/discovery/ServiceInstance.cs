@@ -75,7 +75,7 @@ public sealed record ServiceInstance
         return members;
     }
 
-    /// <summary>Encodes the document of a layout, with the members that all layouts share. Defaults are left out.</summary>
+    /// <summary>Adds the JSON properties common to all layouts, omitting default values, and serializes the document.</summary>
     internal byte[] Encode(JsonObject document)
     {
         if (OtherEndpoints.Count > 0)

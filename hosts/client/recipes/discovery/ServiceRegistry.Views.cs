@@ -1,6 +1,6 @@
 namespace Quorate;
 
-// The caller's side: the shared views, and the names of the services.
+// Service discovery: the shared views and the list of service names.
 public sealed partial class ServiceRegistry
 {
     private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
@@ -94,8 +94,8 @@ public sealed partial class ServiceRegistry
     }
 
     /// <summary>
-    /// Handles a change of a view or of its handles. A view without users stays while it has instances: it may be asked for again when no
-    /// server answers.
+    /// Called when a view changes or one of its handles is disposed. An unused view is kept while it has instances, because it may be
+    /// needed again during an outage.
     /// </summary>
     internal void UpdateView(SharedView view, int handlesEnded = 0)
     {
@@ -111,7 +111,9 @@ public sealed partial class ServiceRegistry
         }
     }
 
-    /// <summary>Tells the other views that new instances of a service have these addresses.</summary>
+    /// <summary>
+    /// Tells the other services' views that new instances have taken these addresses, so that they drop their suspects there.
+    /// </summary>
     internal void Reused(SharedView by, HashSet<string> addresses)
     {
         SharedView[] others;
@@ -185,7 +187,7 @@ internal sealed class Published<T>(T value)
 
     public Task Changed => _changed.Task;
 
-    /// <summary>Publishes the next value. After a failure it has the same failure.</summary>
+    /// <summary>Publishes the next value. If the previous value's task has faulted, the new one faults with the same exception.</summary>
     public static void Replace(ref Published<T> latest, T value)
     {
         var former = latest;

@@ -49,7 +49,7 @@ public sealed partial class ServiceRegistry
                 $"Cannot register {instance.Service} under {_root}: the Dubbo layout supports discovery only. Use another layout.");
         if (instance.AllEndpoints.Any(static endpoint => endpoint.Uri is { IsAbsoluteUri: true, IsLoopback: true }))
             await foreach (var _ in Connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
-                break;   // only a session shows whether the servers run on this computer
+                break;   // wait for a session: Check needs its local address to tell whether the servers are on this machine
         Check(instance);
         if (instance.Id.Length == 0)
             instance = instance with { Id = Connection.NewRandom().Next().ToString("x16", CultureInfo.InvariantCulture) };

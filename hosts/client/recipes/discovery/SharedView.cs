@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The lists of a view at one moment.</summary>
+/// <summary>An immutable snapshot of a view's instances and suspects.</summary>
 internal sealed record ServiceLists(bool IsKnown, ServiceInstance[] Instances, ServiceInstance[] Suspects, bool IsEmpty)
 {
     public ServiceInstance[] Usable { get; } = UsableOf(Instances);
@@ -20,7 +20,7 @@ internal sealed record ServiceLists(bool IsKnown, ServiceInstance[] Instances, S
 /// The one view of a service in a registry. An <see cref="InstanceTable{T}"/> and a <see cref="Balancer{T}"/> decide; this class passes
 /// lists, calls and the time to them.
 /// </summary>
-/// <remarks>The registry's lock is taken before this one, so the view calls the registry only outside its own.</remarks>
+/// <remarks>Lock order: the registry's lock, then the view's. So the view never calls the registry while holding its own lock.</remarks>
 internal sealed class SharedView : TreeCache.IObserver, IDisposable
 {
     private readonly Lock _gate = new();
@@ -108,7 +108,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
             _registry.Connection.Callbacks.Call(reason => _registry.EntryUnreadable(path, reason), fault);
     }
 
-    // A session ends only after a timeout of silence. So a write just before the deletion was the mark of an orderly stop.
+    // A session expires only after a period of silence, so a write just before the deletion indicates a graceful shutdown.
     void TreeCache.IObserver.Missed(string path) => Drained(path);
 
     void TreeCache.IObserver.Published(TreeSnapshot snapshot)
@@ -135,7 +135,8 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
 
     private void Drained(string path)
     {
-        // An instance that came and went between two snapshots causes no new list, which would clear its entry.
+        // Record only known instances. One that came and went between two snapshots triggers no new list, so its entry in _drained would
+        // leak.
         var id = ZnodePath.Name(path);
         lock (_gate)
             if (_table.Callees.Any(callee => callee.Listing.Id == id))
@@ -145,7 +146,9 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
     private (ServiceInstance? Instance, string? Fault) Decode(string id, byte[] data) =>
         ServiceEntry.Decode(_registry.Layout, Service, id, data);
 
-    /// <summary>Uses a list from a majority, with its snapshot, or a list from elsewhere. Calls do not overlap.</summary>
+    /// <summary>
+    /// Applies a new instance list. The snapshot is null for a fallback list, which no majority confirmed. Calls do not overlap.
+    /// </summary>
     private void Use(Dictionary<string, byte[]> list, TreeSnapshot? snapshot)
     {
         _decoded = list.ToDictionary(static pair => pair.Key, pair =>
@@ -181,7 +184,9 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
         return true;
     });
 
-    /// <summary>Makes a change that returns whether it may concern the suspects.</summary>
+    /// <summary>
+    /// Runs a change under the lock, and republishes the lists if it returns true, meaning that the suspects may have changed.
+    /// </summary>
     private void Change(Func<bool> change)
     {
         lock (_gate)

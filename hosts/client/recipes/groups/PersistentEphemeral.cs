@@ -18,7 +18,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     private QuorateException? _refusal;
     private volatile Revision _newest;
 
-    /// <summary>Data for the znode. Revisions that follow each other before any is written share <paramref name="Written"/>.</summary>
+    /// <summary>A version of the znode's data. A revision that replaces an unwritten one shares its <paramref name="Written"/>.</summary>
     private sealed record Revision(byte[] Data, TaskCompletionSource Written)
     {
         public CancellationTokenSource Replaced { get; } = new();
@@ -40,10 +40,10 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     /// <summary>Called when <see cref="State"/> has changed.</summary>
     public Action<RegistrationState>? StateChanged { get; set; }
 
-    /// <summary>Completes when the znode is created for the first time. Fails if a server refuses it.</summary>
+    /// <summary>Completes when the znode is created for the first time. Fails if a server rejects it.</summary>
     public Task Created => _created.Task;
 
-    /// <summary>Changes the data. The task completes when the znode has these data or newer ones.</summary>
+    /// <summary>Changes the data. The task completes when the znode contains this update or a later one.</summary>
     public Task Update(byte[] data)
     {
         Revision former, next;
@@ -100,7 +100,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         }
     }
 
-    /// <summary>Keeps the znode registered in one session, until that has ended or this is disposed.</summary>
+    /// <summary>Keeps the znode registered in one session, until the session is lost or this object is disposed.</summary>
     private async Task Keep(QuorateSession session)
     {
         var revision = _newest;
@@ -111,7 +111,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         {
             while (registration.State is not RegistrationState.Released)
             {
-                var isLeaving = _leaving.IsCancellationRequested;   // read first, so that the last data precede the release
+                var isLeaving = _leaving.IsCancellationRequested;   // read first, so that the final update is seen before the release
                 if (!ReferenceEquals(revision, _newest))
                     registration.Update((revision = _newest).Data);
                 if (isLeaving && !isReleased)
@@ -140,7 +140,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for an event. Returns false if this was disposed or has newer data.</summary>
+    /// <summary>Waits for an event. Returns false if disposal or a data update interrupts the wait.</summary>
     private async Task<bool> WaitFor(Task happening, Revision revision)
     {
         using var interrupted = CancellationTokenSource.CreateLinkedTokenSource(_leaving.Token, revision.Replaced.Token);
@@ -216,7 +216,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
 
     private void Fail(Exception problem) => Settle(revision: null, problem);
 
-    /// <summary>Completes the wait for the newest data, if they are those of the given revision, or none is given.</summary>
+    /// <summary>Completes or fails the newest revision's task. Does nothing if a revision is given and has been superseded.</summary>
     private void Settle(Revision? revision, Exception? problem)
     {
         lock (_gate)

@@ -13,10 +13,12 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, LeaseO
     public LeaseLayout Layout => _options.Layout;
 
     /// <summary>Joins the queue and waits for the lease. Returns null if others held it until the timeout.</summary>
-    /// <param name="kind">What to ask for.</param>
-    /// <param name="timeout">How long to wait in all sessions together; null or infinite for no limit.</param>
+    /// <param name="kind">The kind of lease to acquire.</param>
+    /// <param name="timeout">The total time to wait, across sessions; null or infinite for no limit.</param>
     /// <param name="joining">Receives the contender of each session before it starts.</param>
-    /// <param name="withdrawn">Ends a wait for a session, during which there is no contender to release.</param>
+    /// <param name="withdrawn">
+    /// Cancels the wait for a session. During that wait, no contender exists yet that the caller could release.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<ContenderHandle?> Acquire(
         LeaseKind kind, TimeSpan? timeout, Action<ContenderHandle>? joining, CancellationToken withdrawn,
@@ -61,7 +63,7 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, LeaseO
 
     /// <summary>
     /// Returns how long to wait for a session. A timeout of zero must still get a free lock from a connection that has just been created,
-    /// so the servers have as long to open a session as a contender gives them to answer.
+    /// so the wait is at least a third of the session timeout, which is also how long a contender waits for a server's response.
     /// </summary>
     private TimeSpan SessionWait(TimeSpan? timeout) => timeout is { } waitMax && sessions.Connection is { } connection
         ? QuorateOptions.Counted(new(Math.Max(waitMax.Ticks, connection.Options.SessionTimeout.Ticks / 3)))

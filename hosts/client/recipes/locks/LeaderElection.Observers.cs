@@ -1,6 +1,6 @@
 namespace Quorate;
 
-// Who leads. These methods do not make the caller a candidate.
+// Observing the current leader. These methods do not make the caller a candidate.
 public sealed partial class LeaderElection
 {
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(1);
@@ -139,7 +139,10 @@ public sealed partial class LeaderElection
         }
     }
 
-    /// <summary>Returns the contender with the lowest number, or all whose numbers do not tell their order.</summary>
+    /// <summary>
+    /// Returns the contender with the lowest sequence number. If the sequence counter is exhausted, returns all contenders that could be
+    /// first, for the caller to compare by czxid.
+    /// </summary>
     private static IEnumerable<string> FirstInQueue(IReadOnlyList<string> names) => names
         .GroupBy(static name => !LockMode.TryParseNumber(Encoding.UTF8.GetBytes(name), out var number) ? (int?)null
             : SequenceNumbers.TellsOrder(number) ? number : int.MaxValue)

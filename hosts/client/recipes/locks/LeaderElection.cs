@@ -96,8 +96,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the leadership, runs the work, and releases the leadership. Returns whether the work returned early: while it could still
-    /// act, so neither after a cancellation nor after a release of its own. Such a release is followed by the pause.
+    /// Acquires leadership, runs the work, and releases leadership. Returns whether the work returned early, that is, without being
+    /// cancelled and without releasing the lease itself. If the work released the lease itself, first waits for the handover pause.
     /// </summary>
     internal async Task<bool> LeadOnce(Func<Leadership, ValueTask> lead, TimeSpan handoverPause, CancellationToken stopping)
     {
@@ -116,7 +116,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
         }
         catch (QuorateException) when (!leadership.MayAct && !HasReleasedItself())
         {
-            // So is a failed request. But work that disposes its leadership on the way out has failed for a reason of its own.
+            // A failed request is also expected after leadership is lost. But if the work released the lease itself while unwinding, the
+            // failure has another cause and must propagate.
         }
         finally
         {

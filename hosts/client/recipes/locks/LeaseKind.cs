@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>What a contender asks for.</summary>
+/// <summary>The kind of lease that a contender requests: leadership, a lock, or a semaphore permit.</summary>
 /// <param name="Name">The name in telemetry and in the reports of the chaos kit.</param>
 /// <param name="Mode">The rules of the queue.</param>
 internal sealed record LeaseKind(string Name, LockMode Mode)

@@ -37,7 +37,9 @@ public sealed record LeaseOptions
         };
     }
 
-    /// <summary>The comma and the spaces keep <c>quorate dns</c> from taking the text for an address.</summary>
+    /// <summary>
+    /// Returns the default znode data. The comma and the spaces keep <c>quorate dns</c> from mistaking the text for an address.
+    /// </summary>
     private static ReadOnlyMemory<byte> DescribeProcess()
     {
         var simulated = (SynchronizationContext.Current as SimulatedContext)?.Process;

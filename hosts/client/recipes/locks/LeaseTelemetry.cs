@@ -24,7 +24,7 @@ internal static class LeaseTelemetry
     private static readonly Counter<long> Losses = ClientTelemetry.Meter.CreateCounter<long>(
         "quorate.client.lease.losses", "{lease}", "Locks and leaderships lost before their holder had finished.");
 
-    /// <summary>Measures a wait. A lock that others hold and a cancelled wait are not errors.</summary>
+    /// <summary>Measures an acquisition. Neither a busy lock nor a cancellation is recorded as an error.</summary>
     public static async Task<ContenderHandle?> ObserveWait(
         LeaseKind kind, string path, TimeProvider time, Func<Task<ContenderHandle?>> wait)
     {
@@ -55,9 +55,9 @@ internal static class LeaseTelemetry
     /// <summary>Measures a lease until it ends.</summary>
     public static void ObserveLease(LeaseKind kind, string path, ContenderHandle lease)
     {
-        // As text, since many receivers store numbers as doubles.
+        // Record the token as a string, because many telemetry backends store numbers as doubles.
         var activity = Start("hold", kind, path)?.SetTag("quorate.fencing_token", $"{lease.Token.Value}");
-        var (begun, count) = (lease.Client.Now, Held.Enabled ? 1 : 0);   // a listener that comes later must not count below zero
+        var (begun, count) = (lease.Client.Now, Held.Enabled ? 1 : 0);   // a listener that attaches later must not see only the decrement
         Held.Add(count, Tags(kind, path));
         lease.Ended.UnsafeRegister(_ => End(), null);
 
@@ -73,7 +73,7 @@ internal static class LeaseTelemetry
                 Losses.Add(1, tags);
                 activity?.SetStatus(ActivityStatusCode.Error, $"The {kind.Name} was lost.").SetTag("error.type", ending);
             }
-            var current = Activity.Current;   // Stop replaces it, but it belongs to the code that ends the lease
+            var current = Activity.Current;   // Stop overwrites Activity.Current, so restore the caller's afterward
             activity?.SetTag(EndingTag, ending).Stop();
             if (current != activity)
                 Activity.Current = current;
@@ -92,7 +92,7 @@ internal static class LeaseTelemetry
     private static Activity? Start(string verb, LeaseKind kind, string path) =>
         ClientTelemetry.Source.StartActivity($"{verb} {kind.Name}")?.SetTag(KindTag, kind.Name).SetTag(ClientTelemetry.PathTag, path);
 
-    /// <summary>Returns the tags of a metric. Paths of locks often contain ids, and would make a time series for each id.</summary>
+    /// <summary>Returns the metric tags. Lock paths are omitted, because they often contain ids and would cause high cardinality.</summary>
     private static TagList Tags(LeaseKind kind, string path) => kind.IsLeadership
         ? new TagList { { KindTag, kind.Name }, { ClientTelemetry.PathTag, path } }
         : new TagList { { KindTag, kind.Name } };

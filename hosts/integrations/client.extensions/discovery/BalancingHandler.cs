@@ -5,8 +5,8 @@ using Microsoft.Extensions.ServiceDiscovery;
 namespace Quorate;
 
 /// <summary>
-/// Sends each call to a registered service to the instance that its view picks, and tells the view the outcome. Its inner handler is that
-/// of Microsoft's service discovery, which gets the calls to all other hosts.
+/// Load-balances calls to registered services, and reports each outcome to the service view. Calls to other hosts go to the inner handler,
+/// which is Microsoft's service discovery handler.
 /// </summary>
 internal sealed partial class BalancingHandler(
     ServiceEndpointResolver resolver, QuorateOptions options, HttpMessageHandler primary, ILogger<ServiceRegistry> logger)
@@ -15,13 +15,15 @@ internal sealed partial class BalancingHandler(
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
 
-    // A handler cannot tell a timeout from a caller that has lost interest. So the time until the cancellation decides.
+    // A handler cannot distinguish a timeout from any other cancellation, so it classifies a cancelled call by its duration.
     private static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(1);
 
     private readonly OpenConnections? _connections = OpenConnections.Of(primary);
 
-    /// <summary>Whether TLS proves that the other side is the service. A callback of the application may accept any certificate.</summary>
+    /// <summary>
+    /// Whether TLS verifies the service name. False with a custom validation callback, which might accept any certificate.
+    /// </summary>
     private readonly bool _checksName = !options.CertificatesNameInstances && primary
         is SocketsHttpHandler { SslOptions.RemoteCertificateValidationCallback: null }
         or HttpClientHandler { ServerCertificateCustomValidationCallback: null };
@@ -38,7 +40,8 @@ internal sealed partial class BalancingHandler(
         var content = request.Content;
         try
         {
-            // .NET repeats a call without content when its connection breaks. The failed connect would hide that the call was sent.
+            // Add empty content, because .NET retries a request without content when its connection breaks. If that retry failed to
+            // connect, the request would wrongly appear never to have been sent.
             if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch)
                 request.Content ??= new ByteArrayContent([]);
             if (route.Scheme == Uri.UriSchemeHttps && !options.CertificatesNameInstances)
@@ -47,7 +50,7 @@ internal sealed partial class BalancingHandler(
         }
         finally
         {
-            // A handler that retries sends the same message again.
+            // Restore the request, because an outer retry handler reuses it.
             request.RequestUri = uri;
             request.Headers.Host = host;
             request.Content = content is null ? null : request.Content;
@@ -75,7 +78,7 @@ internal sealed partial class BalancingHandler(
             using var call = Pick(request, uri, route, tried);
             if (call is null)
             {
-                // A suspect without an open connection is about to register again, if it is alive.
+                // Wait for suspects that cannot be called now: if they are alive, they will re-register soon.
                 var isWaiting = unavailable is null && route.View.Suspects.Any(one => route.Serves(one) && !tried.Contains(one.Id));
                 if (!isWaiting || changed.IsFaulted || changed.IsCanceled || Stopwatch.GetElapsedTime(begun) > options.SessionTimeout)
                     return unavailable ?? throw NoInstance(route, tried.Count, unreachable);
@@ -99,7 +102,7 @@ internal sealed partial class BalancingHandler(
             catch (Exception problem) when (
                 IsNotConnected(problem) && !cancellationToken.IsCancellationRequested && ReferenceEquals(request.RequestUri, target))
             {
-                // Nothing was sent: after a redirect, the request would have another URI.
+                // Nothing was sent, so a retry is safe. The URI check excludes a connection failure after a redirect.
                 if (OpenConnections.WasForbidden(problem) && Stopwatch.GetElapsedTime(begun) < options.SessionTimeout)
                     continue;
                 unreachable = problem;
@@ -113,7 +116,10 @@ internal sealed partial class BalancingHandler(
         }
     }
 
-    /// <summary>Picks an instance. An ejected one that is due for a trial gets a copy of the call, so that no call fails for it.</summary>
+    /// <summary>
+    /// Picks an instance. An ejected instance that is due for a trial is probed with a separate request if another instance can take the
+    /// real call.
+    /// </summary>
     private ServiceCall? Pick(HttpRequestMessage request, Uri uri, ServiceRoute route, HashSet<string> tried)
     {
         var call = Begin(except: null);
@@ -167,7 +173,7 @@ internal sealed partial class BalancingHandler(
             throw;
         }
 
-        // The pool may ask when the request has moved on, so the address decides.
+        // Decide by address, because the connection pool may call this after the request has been retried on another instance.
         bool IsForbidden((string Host, int Port) address) =>
             !MayConnectToSuspects(route) && !route.View.Instances.Any(instance => IsAt(instance, address))
             && ((call.IsSuspect && IsAt(call.Instance, address)) || route.View.Suspects.Any(suspect => IsAt(suspect, address)));

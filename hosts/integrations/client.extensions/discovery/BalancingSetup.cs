@@ -6,7 +6,7 @@ namespace Quorate;
 
 /// <summary>Puts a <see cref="BalancingHandler"/> in front of each handler of Microsoft's service discovery.</summary>
 /// <param name="services">The services of the application.</param>
-/// <param name="microsofts">The factory that this one replaces. YARP gets its handlers from it.</param>
+/// <param name="microsofts">Microsoft's default factory, which this class wraps. YARP gets its handlers through this interface.</param>
 internal sealed class BalancingSetup(IServiceProvider services, IServiceDiscoveryHttpMessageHandlerFactory microsofts)
     : IHttpMessageHandlerBuilderFilter, IServiceDiscoveryHttpMessageHandlerFactory
 {

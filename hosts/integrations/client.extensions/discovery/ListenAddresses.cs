@@ -25,9 +25,9 @@ internal static class ListenAddresses
     /// <param name="addresses">
     /// The addresses of the web server: <c>http://localhost:5000</c>, <c>http://[::]:8080</c>, <c>http://*:80</c>.
     /// </param>
-    /// <param name="local">The local address of the connection to the ensemble; null if it is unknown.</param>
+    /// <param name="local">The local address of the connection to the cluster; null if it is unknown.</param>
     /// <param name="settings">The application's settings. <c>Kestrel:Endpoints</c> gives the endpoints their names.</param>
-    /// <returns>Specific addresses on which the server listens, and its other ports at <paramref name="local"/>.</returns>
+    /// <returns>The explicitly bound addresses, plus the remaining ports with <paramref name="local"/> as the host.</returns>
     public static List<NamedEndpoint> Reachable(IEnumerable<string> addresses, IPAddress? local, IConfiguration? settings)
     {
         Uri[] ports = [.. addresses.Select(Parse).OfType<Uri>()];
@@ -40,7 +40,7 @@ internal static class ListenAddresses
             .ThenBy(static endpoint => endpoint.Uri.Scheme != Uri.UriSchemeHttps)];
     }
 
-    /// <summary>Returns a port on all addresses or on loopback as the ensemble's computers reach it; null if they do not.</summary>
+    /// <summary>Maps a wildcard or loopback listen address to one that the cluster's machines can reach; null if there is none.</summary>
     private static Uri? AtLocal(Uri port, IPAddress? local) => local switch
     {
         null => null,

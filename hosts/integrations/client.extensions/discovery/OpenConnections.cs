@@ -20,7 +20,9 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
     /// <param name="Timeout">How long it may take to connect.</param>
     public sealed record Rules(Func<(string Host, int Port), bool> IsForbidden, TimeSpan Timeout);
 
-    /// <summary>Begins to watch a handler. Returns null if it is of another type, or has sent requests before.</summary>
+    /// <summary>
+    /// Starts tracking a handler's connections. Returns null if it is not a SocketsHttpHandler, or has already sent requests.
+    /// </summary>
     public static OpenConnections? Of(HttpMessageHandler primary)
     {
         try
@@ -71,7 +73,8 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
         var address = (context.DnsEndPoint.Host.Trim('[', ']'), context.DnsEndPoint.Port);
         if (rules.IsForbidden(address))
         {
-            await Task.Delay(BusyWait, cancellationToken).ConfigureAwait(false);   // the pool hands over a connection that becomes free
+            // Meanwhile, the pool may assign the request to a connection that becomes free.
+            await Task.Delay(BusyWait, cancellationToken).ConfigureAwait(false);
             throw new UnauthorizedAccessException($"Not opening a new connection to the suspect instance at {address}.");
         }
         foreach (var (closed, _) in _streams.Where(static open => !open.Key.CanRead))

@@ -54,7 +54,7 @@ internal sealed partial class RegisteredInstance(
             for (var isReady = false; ; isReady = !isReady)
             {
                 await Until(isReady, own.Service).ConfigureAwait(false);
-                // The update waits for a server, and the checks must go on meanwhile.
+                // Not awaited: the update waits for a server, and the health checks must keep running.
                 _ = Update(_registration.Instance with { Status = isReady ? ServiceStatus.Ready : ServiceStatus.NotReady });
             }
         }

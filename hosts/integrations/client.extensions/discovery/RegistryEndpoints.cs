@@ -12,11 +12,11 @@ internal sealed partial class RegistryEndpoints(
     ServiceRegistry registry, IOptions<QuorateOptions> client, IOptions<ServiceDiscoveryOptions> discovery,
     ILogger<ServiceRegistry> logger) : IServiceEndpointProviderFactory, IHostedService
 {
-    /// <summary>How long names that may be ordinary hosts wait for the first list of services, all together.</summary>
+    /// <summary>How long lookups wait, in total, for the initial service list before a name is treated as an ordinary host.</summary>
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(2);
 
-    private readonly ConditionalWeakTable<Task, Task> _timeouts = [];   // by the answer that is awaited
+    private readonly ConditionalWeakTable<Task, Task> _timeouts = [];   // keyed by the awaited task
 
     /// <summary>Begins to follow the listed services, so that they are known if an outage comes before their first call.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
@@ -31,13 +31,16 @@ internal sealed partial class RegistryEndpoints(
 
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
-        // Whoever may register must not capture the calls to a public host.
+        // Skip names that look like ordinary hosts unless they are configured. Otherwise anyone who can register a service could hijack
+        // calls to a public host.
         var isHost = query.ServiceName == "localhost" || query.ServiceName.AsSpan().ContainsAny("./:");
         provider = isHost && Spelling(client.Value.Services, query) is null ? null : new Provider(this, registry, query);
         return provider is not null;
     }
 
-    /// <summary>Host names in URIs are case-insensitive, names of znodes are not.</summary>
+    /// <summary>
+    /// Finds a service name ignoring case, preferring an exact match. URI host names are case-insensitive, but znode names are not.
+    /// </summary>
     private static string? Spelling(IEnumerable<string>? names, ServiceEndpointQuery query) =>
         names?.Where(name => string.Equals(name, query.ServiceName, StringComparison.OrdinalIgnoreCase))
             .MinBy(name => name != query.ServiceName);
@@ -78,7 +81,9 @@ internal sealed partial class RegistryEndpoints(
         }
     }
 
-    /// <summary>Waits for the first answer about something. The time runs once, so during an outage later calls do not wait.</summary>
+    /// <summary>
+    /// Waits for an initial load. All callers share one timeout per task, so during an outage later calls do not wait again.
+    /// </summary>
     private Task<Task> Await(TimeSpan limit, Task known, CancellationToken cancellationToken) =>
         Task.WhenAny(known, _timeouts.GetValue(known, _ => Task.Delay(limit))).WaitAsync(cancellationToken);
 
@@ -116,7 +121,8 @@ internal sealed partial class RegistryEndpoints(
             EndChangeTokens();
             if (endpoints.Endpoints.Count > 0)
                 return;   // an earlier provider, such as the configuration, overrides the registry
-            // The library's composite token stays registered with the configuration until one of its parts fires.
+            // Add a token that fires on disposal. The library's composite token stays registered with the configuration until one of its
+            // parts fires, and would otherwise leak.
             endpoints.AddChangeToken(new CancellationChangeToken(_disposed.Token));
             _superseded = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             try
@@ -129,7 +135,10 @@ internal sealed partial class RegistryEndpoints(
             }
         }
 
-        /// <summary>Returns the registry's view, which is a new one if a server has rejected the first list of the previous one.</summary>
+        /// <summary>
+        /// Returns the service's view. Fetches it from the registry again until it has loaded, because a view whose initial read is
+        /// rejected gets replaced.
+        /// </summary>
         public async ValueTask<ServiceView> Follow(string service)
         {
             if (_view is { IsKnown: true } && _view.Service == service)
@@ -148,7 +157,9 @@ internal sealed partial class RegistryEndpoints(
             return _view?.DisposeAsync() ?? default;
         }
 
-        /// <summary>Ends the waits behind the tokens of the last result. Only one of them has fired, and the others may never.</summary>
+        /// <summary>
+        /// Cancels the tasks that drive the previous result's change tokens, because tokens that have not fired might wait forever.
+        /// </summary>
         private void EndChangeTokens()
         {
             _superseded?.Cancel();

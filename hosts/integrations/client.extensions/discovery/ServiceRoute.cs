@@ -9,7 +9,7 @@ namespace Quorate;
 internal sealed record ServiceRoute(ServiceView View, string? Name, string? Scheme)
 {
     /// <summary>
-    /// Chooses as Microsoft's provider for the configuration does: the first allowed scheme that an instance offers, and no other.
+    /// Chooses a route like Microsoft's configuration-based provider: the first allowed scheme that an instance offers, and no other.
     /// Returns null if no instance has such an endpoint.
     /// </summary>
     public static ServiceRoute? Of(ServiceView view, ServiceEndpointQuery query, ServiceDiscoveryOptions options)
@@ -28,7 +28,9 @@ internal sealed record ServiceRoute(ServiceView View, string? Name, string? Sche
 
     public bool Serves(ServiceInstance instance) => EndpointOf(instance) is not null;
 
-    /// <summary>Returns the endpoint of an instance for these calls. One without a scheme serves every scheme.</summary>
+    /// <summary>
+    /// Returns the instance's endpoint that matches this route. An endpoint registered without a scheme matches any scheme.
+    /// </summary>
     public Uri? EndpointOf(ServiceInstance instance) => instance.AllEndpoints.FirstOrDefault(endpoint =>
         (Scheme is null || endpoint.Uri.Scheme == "tcp" || Same(endpoint.Uri.Scheme, Scheme))
         && (Same(endpoint.Name, Name) || (IsDefault(endpoint) && IsDefault(endpoint with { Name = Name ?? "" }))))?.Uri;
@@ -39,7 +41,7 @@ internal sealed record ServiceRoute(ServiceView View, string? Name, string? Sche
         var scheme = endpoint.Scheme == "tcp" ? Scheme : endpoint.Scheme;
         return new(
             $"{scheme}://{endpoint.Authority}{endpoint.AbsolutePath.TrimEnd('/')}{call.PathAndQuery}",
-            new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });   // the caller has chosen their form
+            new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });   // keep the caller's path and query verbatim
     }
 
     private static bool Same(string one, string? other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);

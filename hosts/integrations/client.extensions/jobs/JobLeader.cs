@@ -1,10 +1,12 @@
 namespace Quorate;
 
-/// <summary>One leadership of a scheduled job. It carries out the steps that <see cref="JobRules"/> decides.</summary>
+/// <summary>Runs a scheduled job while this instance is its leader. It carries out the steps that <see cref="JobRules"/> decides.</summary>
 internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IServiceProvider services, ILogger<IScheduledJob> logger)
     : ILeaderService
 {
-    /// <summary>How long an attempt may go on after its timeout, before its instance resigns. A host waits as long at its stop.</summary>
+    /// <summary>
+    /// How long an attempt may keep running after its timeout before the instance resigns. Equals the host's default shutdown timeout.
+    /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(30);
 
     private JobStep.Wait? _loggedWait;
@@ -57,7 +59,8 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             ReportWait(wait, clocks);
         _loggedWait = wait;
         await pausing.ConfigureAwait(false);
-        // Another instance may have the right time. The pause comes first, because the only instance leads again at once.
+        // Hand over, because another instance's clock may be correct. Pausing first avoids a busy loop when the only instance is
+        // immediately reelected.
         if (wait.Lagging == LaggingClock.Instance)
             await leadership.DisposeAsync().ConfigureAwait(false);
     }
@@ -73,7 +76,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         late.Token.UnsafeRegister(_ => TimeOut(), null);
         Begins(job.Name, run.DueTime, run.Attempt);
 
-        // A job may block its thread, and must time out all the same.
+        // Use Task.Run, so that the timeout works even if the job blocks its thread.
         var token = leadership.CancellationToken;
         var running = Task.Run(() => RunJob(run), CancellationToken.None);
         await ((Task)running).WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -86,7 +89,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         var now = begun + measured.Elapsed;
         try
         {
-            // An outcome is saved also while the host stops, so only the end of the lease cancels these writes.
+            // Save the outcome even during shutdown: only the end of the lease cancels these writes.
             if (problem is null)
             {
                 measured.Complete();
@@ -111,7 +114,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         {
             await AwaitEnd(running, leadership).ConfigureAwait(false);
         }
-        // The cause of the failure may be on this computer, so the next instance makes the next attempt.
+        // Hand over, so that another instance makes the next attempt: the failure may be specific to this machine.
         await leadership.DisposeAsync().ConfigureAwait(false);
 
         // A failed attempt ends the leadership anyway, so the timeout needs no token of its own.
@@ -141,7 +144,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             if (!run.Leadership.MayAct)
                 return new OperationCanceledException(run.Leadership.CancellationToken);
             await service.RunAsync(run).ConfigureAwait(false);
-            // Many loops just end at a cancellation, with their work half done.
+            // Many jobs return normally when cancelled, with their work half done, so that does not count as success.
             return run.Leadership.MayAct ? null : new OperationCanceledException(run.Leadership.CancellationToken);
         }
         catch (Exception problem)

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Quorate;
 
-/// <summary>The health check and the last success of a scheduled job. Each instance reads the record, whether it leads or not.</summary>
+/// <summary>
+/// Reports a scheduled job's health and its last-success metric. Each instance reads the record, whether it leads or not.
+/// </summary>
 internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection) : BackgroundService, IHealthCheck
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);

@@ -3,14 +3,18 @@ using System.Text.Json.Serialization;
 
 namespace Quorate;
 
-/// <summary>All that the instances of a scheduled job share. It is the JSON in the znode <c>record</c> below the job's path.</summary>
+/// <summary>
+/// The state that all instances of a scheduled job share. It is the JSON in the znode <c>record</c> below the job's path.
+/// </summary>
 /// <param name="Schedule">The schedule that makes runs due.</param>
 /// <param name="Through">No run that is due at or before this time will begin, except <see cref="Pending"/>. It never decreases.</param>
 internal sealed record JobRecord(ScheduleText Schedule, DateTimeOffset Through)
 {
     private const int YearMin = 1900, YearMax = 2499;
 
-    /// <summary>When a leader with another schedule came. <see cref="Schedule"/> stays until its runs up to then have begun.</summary>
+    /// <summary>
+    /// When a leader with a different schedule took over. <see cref="Schedule"/> stays in effect until its runs due by then have started.
+    /// </summary>
     public DateTimeOffset? ScheduleEnd { get; init; }
 
     /// <summary>The run that has begun, and is neither complete nor given up.</summary>
@@ -21,7 +25,7 @@ internal sealed record JobRecord(ScheduleText Schedule, DateTimeOffset Through)
     /// <summary>The due time of the last run that was given up, until a later run is complete.</summary>
     public DateTimeOffset? GivenUp { get; init; }
 
-    /// <exception cref="InvalidDataException">The data are no record.</exception>
+    /// <exception cref="InvalidDataException">The data is not a valid job record.</exception>
     public static JobRecord Parse(ReadOnlySpan<byte> data, string path)
     {
         try
@@ -39,7 +43,7 @@ internal sealed record JobRecord(ScheduleText Schedule, DateTimeOffset Through)
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, JobRecordJson.Default.JobRecord);
 
-    /// <summary>Returns a mistake that the rules cannot compute with, as a sentence; null if there is none.</summary>
+    /// <summary>Returns an error message if a value is out of range; otherwise null.</summary>
     private string? FindFault()
     {
         if (Through.Year is < YearMin or > YearMax)

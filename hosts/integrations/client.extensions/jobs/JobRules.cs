@@ -6,10 +6,10 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
     /// <summary>Bounds the work after a long outage of a frequent job.</summary>
     public const int CountedSkipsMax = 10_000;
 
-    /// <summary>Timers do not follow a wall clock that is set, so the leader looks at the clocks at least this often.</summary>
+    /// <summary>Timers ignore wall clock adjustments, so the leader rereads the clocks at least this often.</summary>
     public static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>The ensemble's time can stand still just before a due time.</summary>
+    /// <summary>Prevents a busy loop if the cluster's clock stalls just before a due time.</summary>
     public static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How many attempts of a run may end without an outcome, before the run is presumed to crash its process.</summary>

@@ -34,7 +34,7 @@ internal sealed class JobSchedule
         return schedule;
     }
 
-    /// <summary>Reads the schedule of a record. Returns null if this computer does not know its time zone, or cannot read it.</summary>
+    /// <summary>Parses a recorded schedule. Returns null if this machine lacks its time zone, or the cron expression is invalid.</summary>
     public static JobSchedule? TryParse(ScheduleText text)
     {
         if (!TimeZoneInfo.TryFindSystemTimeZoneById(text.TimeZone, out var zone))

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The znodes of a scheduled job during one leadership. The servers carry out its writes only while that lasts.</summary>
+/// <summary>Reads and writes a scheduled job's znodes. Writes are guarded, so they succeed only while the leadership is held.</summary>
 internal sealed class JobStore(JobDefinition job, Leadership leadership)
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
@@ -8,7 +8,9 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
     /// <summary>The version of the record that was read or saved last; null if there is no record.</summary>
     private int? _version;
 
-    /// <summary>The session of the leadership. It has seen the end of the previous leadership, and so all writes under it.</summary>
+    /// <summary>
+    /// The leader's session. It has observed the previous leader's departure, so its reads include all of that leader's writes.
+    /// </summary>
     private QuorateSession Client => leadership.Handle.Client;
 
     /// <summary>Returns the record; null before the first start of the job.</summary>
@@ -36,11 +38,11 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
             _version = saved.Stat?.Version ?? 0;
             return true;
         }
-        // If an answer was lost, the repeated write conflicts with the first write.
+        // After a lost reply, the retry conflicts with its own first attempt. Reread the record to detect that case.
         return await Read(cancellationToken).ConfigureAwait(false) == record;
     }
 
-    /// <summary>Reads both clocks. The protocol tells the ensemble's time only as the time of a write.</summary>
+    /// <summary>Reads both clocks. The protocol exposes the cluster's time only as an mtime, so this writes to a znode.</summary>
     public async Task<JobClocks> ReadClocks(CancellationToken cancellationToken)
     {
         while (true)

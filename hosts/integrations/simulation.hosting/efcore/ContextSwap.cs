@@ -4,11 +4,13 @@ using Microsoft.EntityFrameworkCore.Infrastructure;
 
 namespace Quorate.Simulation.EntityFramework;
 
-/// <summary>The change of one context of an application to a simulated database. Its methods run in the application's process.</summary>
+/// <summary>
+/// Redirects one of an application's DbContext types to a simulated database. Its methods run in the application's process.
+/// </summary>
 /// <param name="empty">Empty options for the type of the context.</param>
 /// <param name="database">The database.</param>
 /// <param name="createsSchema">Whether to create the schema.</param>
-/// <param name="accepted">The names of the omissions that the test accepts.</param>
+/// <param name="accepted">The names of the unsupported features that the test agrees to run without.</param>
 internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase database, bool createsSchema, string[] accepted)
 {
     /// <summary>The name of the provider, its assembly and its package.</summary>
@@ -63,9 +65,9 @@ internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase datab
         builder.UseSqlite(database.ConnectionString);
         if (provider is RelationalOptionsExtension relational)
             builder = new(builder.Options.WithExtension(CopyOptions(relational, RelationalOptionsExtension.Extract(builder.Options))));
-        // All processes of all runs share the cache of EF Core's containers.
+        // This warning is spurious here, because all simulated processes in all runs share EF Core's service provider cache.
         builder.ConfigureWarnings(static warnings => warnings.Ignore(CoreEventId.ManyServiceProvidersCreatedWarning));
-        // The snapshot of the migrations is that of another provider.
+        // The migrations' model snapshot was generated for another provider, so EF Core would report pending changes.
         if (createsSchema)
             builder.ConfigureWarnings(static warnings => warnings.Ignore(RelationalEventId.PendingModelChangesWarning));
         return builder.Options;

@@ -9,7 +9,9 @@ using Microsoft.EntityFrameworkCore.Migrations.Operations;
 namespace Quorate.Simulation.EntityFramework;
 
 /// <summary>The schema of a context's model in SQLite.</summary>
-/// <remarks>EnsureCreated would not do: it skips a database that has any table, and knows neither row versions nor migrations.</remarks>
+/// <remarks>
+/// EnsureCreated is not enough: it skips a database that has any table, and handles neither row versions nor migration history.
+/// </remarks>
 internal static class ModelSchema
 {
     public static IEnumerable<IColumn> RowVersions(DbContext context) =>
@@ -23,7 +25,7 @@ internal static class ModelSchema
         _ => null,
     };
 
-    /// <summary>Creates what is missing, in one transaction that the interceptors of the context do not see.</summary>
+    /// <summary>Creates the missing schema objects in one transaction, bypassing the context's interceptors.</summary>
     public static void Create(DbContext context, string connectionString)
     {
         using var connection = new SqliteConnection(connectionString);
@@ -61,7 +63,7 @@ internal static class ModelSchema
         return context.GetService<IMigrationsSqlGenerator>().Generate(operations, model).Select(static command => command.CommandText);
     }
 
-    // EF Core reads the new version with RETURNING, which does not see the changes of an AFTER trigger.
+    // These are BEFORE triggers, because EF Core reads the new version with RETURNING, which does not see the changes of an AFTER trigger.
     private static IEnumerable<string> Triggers(DbContext context) => RowVersions(context)
         .Where(static column => NewVersionSql(column) is not null)
         .Select(static column => $"""

@@ -8,17 +8,19 @@ using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Quorate.Simulation.EntityFramework;
 
-/// <summary>Something of a context that SQLite does not get.</summary>
-/// <param name="Name">The name by which a test accepts it.</param>
+/// <summary>A DbContext feature that cannot be carried over to SQLite.</summary>
+/// <param name="Name">The name that a test passes in <c>without</c> to accept the omission.</param>
 /// <param name="Reason">The rest of a sentence that begins with the name.</param>
 internal sealed record Omission(string Name, string Reason);
 
-/// <summary>The rules for what a change of the provider would lose.</summary>
+/// <summary>Detects the features that are lost when a context's provider is replaced with SQLite.</summary>
 internal static class Omissions
 {
     private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
-    /// <summary>Parts of the names of options that only say how to reach the server, and which dialect it speaks.</summary>
+    /// <summary>
+    /// Name fragments of provider options that are safe to drop, because they only configure the connection or the SQL dialect.
+    /// </summary>
     private static readonly string[] ServerOptions =
         ["DataSource", "Callback", "AdminDatabase", "PostgresVersion", "EngineType", "CompatibilityLevel"];
 
@@ -62,9 +64,9 @@ internal static class Omissions
         }
     }
 
-    /// <summary>Returns the migrations that do more than the model says.</summary>
+    /// <summary>Returns the migrations with raw SQL, rows or unique indexes that a schema created from the model would lack.</summary>
     /// <param name="context">The context.</param>
-    /// <param name="provider">The name of the original provider, for which a migration may ask.</param>
+    /// <param name="provider">The name of the original provider, which a migration can read from <c>ActiveProvider</c>.</param>
     public static IEnumerable<Omission> OfMigrations(DbContext context, string provider)
     {
         var assembly = context.GetService<IMigrationsAssembly>();
@@ -85,7 +87,7 @@ internal static class Omissions
         };
     }
 
-    /// <summary>Returns the names that several tables have, in different schemas.</summary>
+    /// <summary>Returns the table names that occur in more than one schema.</summary>
     public static IEnumerable<Omission> OfSchemas(IEnumerable<(string? Schema, string Name)> tables) => tables
         .CountBy(static table => table.Name, StringComparer.OrdinalIgnoreCase).Where(static name => name.Value > 1)
         .Select(static name => new Omission(name.Key, "is a table in several schemas, which SQLite would merge. Use a database for each"));

@@ -1,7 +1,9 @@
 namespace Quorate.Simulation.EntityFramework;
 
-/// <summary>The hooks that let EnableRetryOnFailure retry simulated errors. A provider knows only those of its own driver.</summary>
-/// <remarks>So the application keeps its own strategy, with its number of attempts and its delays.</remarks>
+/// <summary>
+/// The hooks that let EnableRetryOnFailure retry simulated errors. By default, a provider retries only its own driver's exceptions.
+/// </summary>
+/// <remarks>This way the application keeps its own execution strategy, including its retry count and delays.</remarks>
 internal sealed class RetryHooks : HookGroup
 {
     private const string ShouldRetryOn = nameof(ShouldRetryOn);

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks on calls that block a thread. A process can wait for a task or a time. Nothing could end the other waits.</summary>
+/// <summary>
+/// The hooks on blocking calls. A simulated process may wait for a task or sleep. Other blocking waits fail the run, because no other
+/// thread could signal them.
+/// </summary>
 internal sealed class BlockingHooks : HookGroup
 {
     public override void Install()
@@ -21,7 +24,7 @@ internal sealed class BlockingHooks : HookGroup
     public override void Test(SelfTest test)
     {
         const string Block = nameof(IProcess.Block), Refusal = nameof(IProcess.Refuse);
-        // Without its hook, such a wait would never end, because the simulated clock stands still.
+        // Bound the waits in real time: if a hook is missing, they would hang, because the simulated clock does not advance.
         using var giveUp = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         using var semaphore = new SemaphoreSlim(0);
         using var signal = new ManualResetEventSlim();
@@ -48,7 +51,7 @@ internal sealed class BlockingHooks : HookGroup
 
     private static bool Sleep(int __0)
     {
-        // Spin locks sleep for up to a millisecond while a thread of another test is in their way.
+        // Let sleeps of 0 or 1 ms run for real: spin locks use them when contending with another test's thread.
         if (IProcess.Current is not { } process || __0 is 0 or 1)
             return RunOriginal;
         process.Block(Task.Delay(__0));

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that give a process the clocks of its computer.</summary>
+/// <summary>The hooks that give a process the clocks of its simulated machine.</summary>
 internal sealed partial class ClockHooks : HookGroup
 {
     public override void Install()

@@ -4,10 +4,12 @@ using Microsoft.Data.Sqlite;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that refuse databases inside of the process. Their calls never wait, so code without a lock would pass.</summary>
+/// <summary>
+/// The hooks that reject in-process databases. Their calls complete synchronously, which would hide races caused by missing locks.
+/// </summary>
 internal sealed class DatabaseHooks : HookGroup
 {
-    /// <summary>Types of which each user of such a database creates an instance.</summary>
+    /// <summary>For each known in-process database, a type that any use of it instantiates.</summary>
     private static readonly string[] Known =
     [
         "Microsoft.EntityFrameworkCore.InMemory.Storage.Internal.InMemoryDatabase, Microsoft.EntityFrameworkCore.InMemory",
@@ -26,7 +28,7 @@ internal sealed class DatabaseHooks : HookGroup
     {
         foreach (var type in Known.Select(OptionalType).OfType<Type>())
             Before(type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic), RefuseInstance);
-        // Only a driver that never waits for a server leaves its asynchronous methods to the base class.
+        // Detect other in-process drivers: only they inherit DbCommand's async methods, which run synchronously.
         Before(Methods(typeof(DbCommand), "ExecuteDbDataReaderAsync", typeof(CommandBehavior), typeof(CancellationToken)), RefuseCommand);
         Before(Methods(typeof(DbCommand), nameof(DbCommand.ExecuteNonQueryAsync), typeof(CancellationToken)), RefuseCommand);
         Before(Methods(typeof(DbCommand), nameof(DbCommand.ExecuteScalarAsync), typeof(CancellationToken)), RefuseCommand);

@@ -40,7 +40,7 @@ internal sealed class EnvironmentHooks : HookGroup
     {
         if (IProcess.Current is not { } process)
             return;
-        // The keys of a configuration ignore case, so a real variable in another spelling would compete with the simulated one.
+        // Configuration keys are case-insensitive, so remove real variables that could override a simulated one in different case.
         foreach (var name in __result.Keys.Cast<string>().Where(process.Variables.ContainsKey).ToList())
             __result.Remove(name);
         foreach (var (name, value) in process.Variables)

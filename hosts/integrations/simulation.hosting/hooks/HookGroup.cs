@@ -19,7 +19,7 @@ internal abstract class HookGroup
 
     protected static Type PrivateType(string name) => Type.GetType(name, throwOnError: true)!;
 
-    /// <summary>Returns a type of a library that the test may not have, or null.</summary>
+    /// <summary>Returns a type from an optional library, or null if the test does not reference the library.</summary>
     protected static Type? OptionalType(string name) => Type.GetType(name, throwOnError: false);
 
     /// <summary>Returns the overload with the given parameters, or all overloads if none are given.</summary>
@@ -42,7 +42,7 @@ internal abstract class HookGroup
     protected static void Replace(MethodBase method, Delegate replacement) =>
         Methods(PrivateType("HarmonyLib.PatchTools, 0Harmony"), "DetourMethod").Single().Invoke(null, [method, replacement.Method]);
 
-    /// <summary>Compiles methods again whose precompiled code may contain an inlined copy of a method with a hook.</summary>
+    /// <summary>Recompiles methods whose precompiled code may have inlined a hooked method.</summary>
     protected static void Recompile(Type type, params string[] names)
     {
         foreach (var method in names.SelectMany(name => Methods(type, name)))
@@ -63,7 +63,7 @@ internal abstract class HookGroup
     {
         if (IProcess.Current?.Refuse(what) is not { } refusal)
             return;
-        // The run has failed either way. An exception here would make the type useless for all other tests.
+        // The run has already failed. Throwing from a static constructor would make the type unusable for all other tests.
         if (!IsInStaticConstructor())
             throw refusal;
     }

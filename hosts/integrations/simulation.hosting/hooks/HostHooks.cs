@@ -2,7 +2,9 @@ using Microsoft.Extensions.Hosting;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that notice the builder of a generic host. The events of the host begin later, when it is built.</summary>
+/// <summary>
+/// The hooks that detect the creation of a generic host builder. The host's diagnostic events come later, when it is built.
+/// </summary>
 internal sealed class HostHooks : HookGroup
 {
     public override void Install()

@@ -5,11 +5,11 @@ namespace Quorate.Simulation.Hooks;
 /// <summary>A simulated process. This is all that the hooks know of the simulator.</summary>
 internal interface IProcess
 {
-    /// <summary>The process whose code runs on this thread. Where it is null, each hook leaves its method as it is.</summary>
+    /// <summary>The process whose code runs on this thread. If it is null, the hooks run the original methods.</summary>
     [field: ThreadStatic]
     static IProcess? Current { get; set; }
 
-    /// <summary>The name of the computer.</summary>
+    /// <summary>The name of the simulated machine.</summary>
     string Name { get; }
 
     int Id { get; }
@@ -20,7 +20,7 @@ internal interface IProcess
     /// <summary>The clocks. A timestamp counts the ticks of a <see cref="TimeSpan"/>.</summary>
     TimeProvider Clock { get; }
 
-    /// <summary>The objects that do the work of the runtime's timers and HTTP handlers in this process.</summary>
+    /// <summary>Maps the runtime's timers, HTTP handlers and SQLite connections to their simulated replacements in this process.</summary>
     Dictionary<object, IDisposable> Substitutes { get; }
 
     ulong NextRandom();
@@ -31,7 +31,7 @@ internal interface IProcess
 
     ValueTask<Stream> ConnectAsync(DnsEndPoint server, CancellationToken cancellationToken);
 
-    /// <summary>Blocks the caller in simulated time until a task has ended, or refuses to.</summary>
+    /// <summary>Blocks the caller in simulated time until a task completes. Fails the run if the caller may not block.</summary>
     void Block(Task until);
 
     void Exit(int code);
@@ -42,13 +42,13 @@ internal interface IProcess
     /// <summary>Notes a task that has ended with an exception.</summary>
     void TaskFailed(Task task);
 
-    /// <summary>Notes a line of any log.</summary>
+    /// <summary>Records a log message from any logging library.</summary>
     /// <param name="level">The level of the line.</param>
     /// <param name="exception">The exception of the line, or null.</param>
-    /// <param name="text">Formats the line. Few runs need the text.</param>
+    /// <param name="text">Formats the message lazily, because few runs need the text.</param>
     void Logged(LogLevel level, Exception? exception, Func<string> text);
 
     /// <summary>Fails the run for something that cannot be simulated, and returns the exception for the caller.</summary>
-    /// <param name="what">What the process does and what would help, as the rest of a sentence that begins with "it".</param>
+    /// <param name="what">The unsupported action and its remedy, worded to follow "it" in the failure message.</param>
     Exception Refuse(string what);
 }

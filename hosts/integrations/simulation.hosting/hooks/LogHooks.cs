@@ -5,14 +5,14 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that give a process the lines of <see cref="ILogger"/>, and of direct calls of Serilog, NLog and log4net.</summary>
-/// <remarks>The sinks of these libraries get nothing: all computers would share their files, and some sinks need the network.</remarks>
+/// <summary>The hooks that capture a process's log messages from <see cref="ILogger"/>, Serilog, NLog and log4net.</summary>
+/// <remarks>These libraries' sinks are bypassed: all simulated machines would share their files, and some sinks need the network.</remarks>
 internal sealed class LogHooks : HookGroup
 {
-    /// <summary>The categories that describe each request. Only their warnings help a story.</summary>
+    /// <summary>Log categories that log every request. Only their warnings and errors are useful in a failure report.</summary>
     private static readonly string[] Frameworks = ["Microsoft", "System", "Polly"];
 
-    /// <summary>A logger of Serilog without any state.</summary>
+    /// <summary>An unconfigured Serilog logger, which all simulated processes can share.</summary>
     private static object? _serilog;
 
     public override void Install()
@@ -38,12 +38,12 @@ internal sealed class LogHooks : HookGroup
 
     private static void CreateLogger(string __0, ICollection ____providerRegistrations, ref ILogger __result)
     {
-        // A factory without a provider is no log. EF Core creates such a factory where the application gives it none.
+        // Ignore factories without providers. EF Core creates one if the application has not configured logging.
         if (IProcess.Current is not null && ____providerRegistrations.Count > 0)
             __result = new ObservedLogger(__result, Frameworks.Contains(__0.Split('.')[0]) ? LogLevel.Warning : LogLevel.Information);
     }
 
-    /// <summary>Replaces the static logger, which one computer would otherwise configure, freeze or close for all.</summary>
+    /// <summary>Replaces the static logger, which one simulated machine would otherwise configure, freeze or close for all.</summary>
     private static bool GetSerilog(ref object __result) => Answer(ref __result, static _ => _serilog!);
 
     private static bool WriteSerilog(object __0) =>
@@ -81,7 +81,7 @@ internal sealed class LogHooks : HookGroup
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => inner.BeginScope(state);
 
-        // The answer is the same in runs that keep no log, so that the application does the same in them.
+        // This must not depend on whether the run records a log, or recording would change the application's behavior.
         public bool IsEnabled(LogLevel logLevel) => IsObserved(logLevel) || inner.IsEnabled(logLevel);
 
         public void Log<TState>(

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that connect each <see cref="HttpClient"/> to the simulated network, and refuse the real one.</summary>
+/// <summary>The hooks that connect each <see cref="HttpClient"/> to the simulated network, and reject real network access.</summary>
 internal sealed class NetworkHooks : HookGroup
 {
     private static readonly PropertyInfo[] HandlerOptions =
@@ -29,14 +29,18 @@ internal sealed class NetworkHooks : HookGroup
         test.Expect(Refusal, () => Dns.GetHostAddressesAsync("localhost"));
     }
 
-    /// <summary>Gives a default to code that wraps the callback, as Quorate's discovery does.</summary>
+    /// <summary>
+    /// Supplies a simulated default ConnectCallback for code that wraps the callback, such as Quorate's service discovery.
+    /// </summary>
     private static void GetConnectCallback(ref Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? __result)
     {
         if (IProcess.Current is not null)
             __result ??= static (context, cancellationToken) => IProcess.Current!.ConnectAsync(context.DnsEndPoint, cancellationToken);
     }
 
-    /// <summary>Sends with the process's own copy of the handler. So computers share no connections, even by a static client.</summary>
+    /// <summary>
+    /// Sends through a per-process copy of the handler, so that machines share no connections, even with a static HttpClient.
+    /// </summary>
     private static bool Send(
         SocketsHttpHandler __instance, HttpRequestMessage __0, CancellationToken __1, ref Task<HttpResponseMessage> __result)
     {

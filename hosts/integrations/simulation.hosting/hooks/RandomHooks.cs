@@ -9,7 +9,7 @@ internal sealed class RandomHooks : HookGroup
 
     public override void Install()
     {
-        // Each draw gets a new state, because a Random in a static field outlives the run that has created it.
+        // Reseed on every call, because a Random in a static field would otherwise carry state from one run to the next.
         foreach (var draw in Draws)
             Before(Methods(PrivateType("System.Random+XoshiroImpl"), draw), Reseed);
         Recompile(typeof(Random), Draws);
@@ -64,7 +64,7 @@ internal sealed class RandomHooks : HookGroup
 
     private static bool Fill(Span<byte> __0)
     {
-        // If code that only one run executes drew from the seed, all later numbers of that run would be different.
+        // One-time initialization uses real randomness. It executes only in the first run, and would shift that run's seeded sequence.
         if (IProcess.Current is not { } process || new StackTrace().GetFrames().Any(IsExecutedOnce))
             return RunOriginal;
         foreach (ref var one in __0)

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>A process that only records what the hooks ask of it. It shows that calls of .NET's public API reach the simulation.</summary>
+/// <summary>A fake process that records which members the hooks call, to verify that .NET's public APIs are intercepted.</summary>
 internal sealed class SelfTest : TimeProvider, IProcess
 {
     private readonly HashSet<string> _used = [];

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The private list of Microsoft's container. Without it, runs have the same results, but keep their memory.</summary>
+/// <summary>
+/// Reads a private field of Microsoft's DI container. If the field is missing, runs leak memory but give the same results.
+/// </summary>
 internal static class ServiceContainer
 {
     /// <summary>Returns the services that a root scope would dispose, the newest first; none for a container of another kind.</summary>

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Caching.Memory;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that put work for the thread pool into the queue of the process, watch tasks, and refuse threads.</summary>
+/// <summary>
+/// The hooks that redirect thread pool work to the simulated process's queue, track faulted tasks, and reject new threads.
+/// </summary>
 internal sealed class ThreadPoolHooks : HookGroup
 {
     public override void Install()
@@ -37,7 +39,8 @@ internal sealed class ThreadPoolHooks : HookGroup
     {
         if (IProcess.Current is null)
             return RunOriginal;
-        // Whether a cache looks for expired entries depends on earlier runs if it is static, as in EF Core. So that must not be a step.
+        // Run MemoryCache's expiration scan inline. For a static cache, as in EF Core, its timing depends on earlier runs, so scheduling it
+        // as a step would break determinism.
         if (__0.AsyncState is MemoryCache)
         {
             ExecuteFromThreadPool(__0, null);
@@ -49,13 +52,14 @@ internal sealed class ThreadPoolHooks : HookGroup
 
     private static void TaskFailed(Task ___m_task) => IProcess.Current?.TaskFailed(___m_task);
 
-    // The closure is in a method of its own, so that the real thread pool allocates nothing more.
+    // A separate method, so that work for the real thread pool does not allocate this closure.
     private static Action ToAction(object work) =>
         work is Task task ? () => ExecuteFromThreadPool(task, null) : ((IThreadPoolWorkItem)work).Execute;
 
     private static bool StartThread(Thread __instance)
     {
-        // Many a Main has a logger for the time before its host exists. Those few lines stay in their queue.
+        // Many applications create a console logger before their host. Skip its thread instead of failing the run; its few messages stay
+        // queued.
         if (IProcess.Current is not null && __instance.Name == "Console logger queue processing thread")
             return SkipOriginal;
         Refuse("starts a thread. Use Task.Run, or replace the service that needs the thread");

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks on the timer behind all delays and timeouts of .NET, and on the thread that is Kestrel's timer.</summary>
+/// <summary>The hooks on TimerQueueTimer, which implements .NET's delays and timeouts, and on Kestrel's heartbeat thread.</summary>
 internal sealed class TimerHooks : HookGroup
 {
     private const string TimerType = "System.Threading.TimerQueueTimer";
@@ -11,7 +11,7 @@ internal sealed class TimerHooks : HookGroup
 
     public override void Install()
     {
-        // The runtime reads the clock when it creates its queues of timers. That must be the real clock.
+        // Initialize the runtime's timer queues now, so that they read the real clock and not a simulated one.
         new Timer(static _ => { }).Dispose();
         Before(Methods(PrivateType(TimerType), "Change", typeof(uint), typeof(uint)), Change);
         Before(Methods(PrivateType(TimerType), "Dispose"), DisposeSubstitute);
@@ -49,7 +49,7 @@ internal sealed class TimerHooks : HookGroup
     {
         process.Substitutes[timer] = process.StartTimer(Fire, ToTimeSpan(due), ToTimeSpan(period));
 
-        // The timer's own flag would not do: a finalizer sets it too, at a time that no seed repeats.
+        // Do not check the timer's own _canceled flag: a finalizer also sets it, at a nondeterministic time.
         void Fire()
         {
             if (process.Substitutes.ContainsKey(timer))

@@ -5,8 +5,8 @@ namespace Quorate.Simulation.Applications;
 
 /// <summary>One end of a TCP connection between two applications.</summary>
 /// <remarks>
-/// Bytes arrive in the queue of the process, so a paused one does not answer. A computer that loses power tells nobody. It resets the
-/// connection when more bytes arrive after its restart. The buffers have no limit.
+/// Bytes are delivered through the process's work queue, so a paused process does not respond. A machine that loses power sends no reset
+/// until more bytes arrive after its restart. The buffers are unbounded.
 /// </remarks>
 internal sealed class SimulatedSocket : Stream
 {
@@ -52,7 +52,7 @@ internal sealed class SimulatedSocket : Stream
         return (near, near._peer);
     }
 
-    /// <summary>Breaks the connection: at this end at once, and at the other end when it hears of it.</summary>
+    /// <summary>Resets the connection: immediately at this end, and at the peer when the reset arrives.</summary>
     public void Reset()
     {
         ReceiveReset();

@@ -45,7 +45,7 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
         return await answer.Task ?? throw new SocketException((int)SocketError.ConnectionRefused);
     }
 
-    /// <summary>Accepts a connection, as the system does even for a paused process. Returns the client's end, or null.</summary>
+    /// <summary>Accepts a connection, as the operating system does even for a paused process. Returns the client's end, or null.</summary>
     private SimulatedSocket? Accept(int port, ApplicationProcess client, TcpDirection toServer, TcpDirection toClient)
     {
         if (_listeners.Find(listener => listener.ListensOn(port, isLocal: client == process)) is not { } found)

@@ -3,7 +3,7 @@ using Quorate.Simulation.Times;
 namespace Quorate.Simulation.Applications;
 
 /// <summary>One direction of a TCP connection on the simulated network. Its segments arrive in order.</summary>
-/// <remarks>While the direction is cut or the receiver has no power, the sender tries again, until it loses power itself.</remarks>
+/// <remarks>During a partition, or while the receiver is powered off, the sender retransmits until it loses power itself.</remarks>
 internal sealed class TcpDirection(Computer from, Computer to) : IEventTarget
 {
     private const int Retransmits = 0, Arrives = 1;
@@ -44,7 +44,7 @@ internal sealed class TcpDirection(Computer from, Computer to) : IEventTarget
         }
         while (_unsent.TryDequeue(out var segment))
         {
-            // The size does not count. It depends on the ids of traces and connections, which the framework counts in static fields.
+            // Ignore the size, which is not deterministic: it depends on trace and connection ids from the framework's static counters.
             _lastArrival = TrueTime.Later(_lastArrival, _world.Network.Arrival(from.Node, to.Node, bytes: 0));
             _underWay.Enqueue(segment);
             _world.Events.Add(_lastArrival, this, Arrives);

@@ -3,11 +3,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>An application from its start to its crash or exit. It gives the hooks what a real process gets from the runtime.</summary>
+/// <summary>An application from its start to its crash or exit. It provides the simulated runtime services that the hooks call.</summary>
 /// <remarks>
-/// The queue of the computer takes the place of the thread pool. As there, code has no synchronization context. A step cannot block the
-/// thread of the world, but an ordinary Main blocks in app.Run(), perhaps after some awaits. So each step runs on a coroutine until the
-/// host has started, and again during its shutdown. Other steps do without, because a switch of threads costs more than most of them.
+/// The simulated machine's work queue replaces the thread pool, and likewise has no synchronization context. A step must not block the
+/// simulator's thread, but a typical Main blocks in app.Run(), perhaps after some awaits. So steps run on a coroutine until the host has
+/// started, and again during shutdown. Other steps run directly, because a thread switch costs more than most steps.
 /// </remarks>
 internal sealed class ApplicationProcess : ProgramRun, IProcess
 {
@@ -43,7 +43,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
             ["ConnectionStrings__quorate"] = ProgramTransport.ConnectionString(computer.World.Members.Length),
             ["ASPNETCORE_URLS"] = "http://*:80",
             ["HOSTNAME"] = Name,
-            // A watcher of files would need a thread.
+            // Avoid FileSystemWatcher, which needs a real thread.
             ["DOTNET_hostBuilder__reloadConfigOnChange"] = "false",
             ["DOTNET_USE_POLLING_FILE_WATCHER"] = "true",
         };
@@ -88,14 +88,14 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     public bool IsYoung => Computer.World.Now - (Host.StartedAt ?? _started) < Youth;
 
-    /// <summary>Whether a synchronous statement may wait for its answer, as one that adds the first data at the start does.</summary>
+    /// <summary>Whether synchronous SQL statements are allowed. They are only during startup, for example to seed data.</summary>
     public bool MayWaitForDatabase => !Host.HasStarted && (_needsHost || _isInFirstStepOfMain);
 
     public ulong NextRandom() => _random.Next();
 
     public void Queue(Action work) => Post(static work => ((Action)work!)(), work);
 
-    // The callback waits in the queue, as it does in the pool. The client has threads of its own, and can pass it.
+    // Timer callbacks wait in the work queue, as in the thread pool. The Quorate client has dedicated threads, so it can overtake them.
     public IDisposable StartTimer(Action callback, TimeSpan due, TimeSpan period) => NewTimer(_ => Queue(callback), null, due, period);
 
     public ValueTask<Stream> ConnectAsync(DnsEndPoint server, CancellationToken cancellationToken) =>
@@ -141,13 +141,15 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     public void MainReturned(int code)
     {
         Host.ThrowIfServiceFailed();
-        // A Main that ends without building a host is a tool. One that has caught the failure of its start is still starting.
+        // A Main that succeeds without building a host is a command-line tool. A Main that caught a startup failure still counts as
+        // starting.
         if (code == 0 && !Host.IsConfigured)
             _needsHost = false;
         Exit($"Main returned {code}", hasFailed: code != 0 || Host is { IsConfigured: true, HasStarted: false });
     }
 
-    // A deployment leaves an instance alone while it starts. After the end of a function, nothing is left that would stop its host.
+    // Ignored during startup, because a deployment does not stop a starting instance. Also ignored once the main function has returned,
+    // because no code is left to stop the host.
     public override void ShutDown()
     {
         if (IsOver || _isShuttingDown || _hasMainEnded || Host.Running is not { } host)
@@ -159,7 +161,8 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         Computer.AddToStory("was asked to shut down", isWarning: false);
         Queue(() =>
         {
-            // This timer precedes the host's own, with which the host would give up on its services and exit as if all were well.
+            // Start this timer first, so that it fires before the host's own shutdown timeout, which would abandon the services and exit
+            // normally.
             NewTimer(_ => ShutdownTimedOut(begun, host.ShutdownTimeout), null, host.ShutdownTimeout, Timeout.InfiniteTimeSpan);
             host.Lifetime.StopApplication();
         });
@@ -250,10 +253,10 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         // A shutdown, like a crash, can come before the application has awaited a task.
         if (!hasFailed && !_isShuttingDown)
             Errors.ReportUnawaitedFailure();
-        // Callers meet a closed connection until the process is back.
+        // Calls to this process fail until it restarts, which is not a bug in the callers.
         Errors.CalledTooEarly();
         Computer.Exit(reason, isWarning: hasFailed || !_isShuttingDown);
-        // An application that never gets to work would break no invariant.
+        // Detect crash loops: an application that never starts violates no invariant, so the test would pass vacuously.
         var world = Computer.World;
         var isFailedStart = hasFailed && world.Phase != Phase.Storm && world.Now - _started < ShortLife;
         _application.FailedStarts = isFailedStart ? _application.FailedStarts + 1 : 0;

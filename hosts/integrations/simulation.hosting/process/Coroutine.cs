@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Applications;
 /// <summary>A thread for steps that may block. It runs only while its caller waits, so the world still does one thing at a time.</summary>
 internal sealed class Coroutine : IDisposable
 {
-    /// <summary>How often code may try to block again after the end of its world.</summary>
+    /// <summary>How many times a step is interrupted after the simulation has ended, before its thread is abandoned.</summary>
     private const int InterruptionsMax = 100;
 
     private readonly SemaphoreSlim _resumed = new(0), _yielded = new(0);
@@ -46,7 +46,7 @@ internal sealed class Coroutine : IDisposable
     /// <exception cref="ThreadInterruptedException">The world has ended. Only an exception can free the thread.</exception>
     public void Suspend()
     {
-        // A loop that catches everything would never end. It keeps its thread, and is never resumed.
+        // A loop that catches every exception would spin forever, so after InterruptionsMax its thread is parked permanently.
         if (!_isDisposed || ++_interruptions > InterruptionsMax)
             Switch(_yielded, _resumed);
         if (_isDisposed)
@@ -67,7 +67,10 @@ internal sealed class Coroutine : IDisposable
         _process.WorldThread.Id = Environment.CurrentManagedThreadId;
     }
 
-    /// <summary>Wakes the other thread and waits for it. The hooks must not take this for the application's doing.</summary>
+    /// <summary>
+    /// Wakes the other thread and waits for it. Clears the current process meanwhile, so that the hooks do not treat the wait as
+    /// application code.
+    /// </summary>
     private void Switch(SemaphoreSlim other, SemaphoreSlim own)
     {
         ApplicationProcess.Current = null;

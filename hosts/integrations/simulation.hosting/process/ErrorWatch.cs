@@ -2,19 +2,27 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>The rules for exceptions that a process survives: hosts/docs/dotnet/chaos-tests.md#when-an-exception-fails-the-test.</summary>
-/// <remarks>Kestrel and leader services only log an exception, a task only keeps it, and a retry would then hide it.</remarks>
+/// <summary>
+/// Decides which non-fatal exceptions fail the test. See hosts/docs/dotnet/chaos-tests.md#when-an-exception-fails-the-test.
+/// </summary>
+/// <remarks>
+/// Kestrel and leader services only log exceptions, and faulted tasks only store them, so a successful retry would hide a bug.
+/// </remarks>
 internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication application)
 {
     private const string Advice = "\nIf this exception is not a bug, declare it with ExpectException.";
 
-    /// <summary>How long a call of an instance that was not up can make calls fail, by retries and along a chain of services.</summary>
+    /// <summary>
+    /// How long failed calls are tolerated after a call to an instance that was not up. Retries and service chains propagate the failure.
+    /// </summary>
     private static readonly TimeSpan EarlyCallAftermath = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long after a storm its faults excuse an error that is not a failed call.</summary>
+    /// <summary>How long after a storm logged errors are still attributed to its faults. Failed calls are tolerated beyond that.</summary>
     private static readonly TimeSpan StormAftermath = TimeSpan.FromMinutes(1);
 
-    /// <summary>These libraries start no work of their own, so it is the application that has not awaited a task of theirs.</summary>
+    /// <summary>
+    /// These libraries start no background work, so an unobserved task from them means that the application missed an await.
+    /// </summary>
     private static readonly string[] DataLibraries = ["Microsoft.EntityFrameworkCore", "Dapper", "Quorate.Simulation.Sql"];
 
     private static readonly ConditionalWeakTable<Assembly, UserCode> UserCodeOfTests = [];
@@ -23,7 +31,7 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
 
     private ChaosRun Run => application.Run;
 
-    /// <summary>Notes that the process has called an instance that is not up, which is no bug of any caller.</summary>
+    /// <summary>Records a call to an instance that is not up, so that the resulting errors are not reported as bugs.</summary>
     public void CalledTooEarly() => Run.LastEarlyCall = Run.Now;
 
     /// <summary>Fails the run unless the errors of a logger reach this class.</summary>
@@ -37,7 +45,7 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
                 + "the ILogger<T> from its service collection");
     }
 
-    /// <summary>Judges an exception that is logged as an error.</summary>
+    /// <summary>Decides whether an exception that was logged as an error fails the run.</summary>
     public void Logged(Exception problem)
     {
         if (problem is Probe probe)
@@ -56,7 +64,7 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     {
         if (process.IsOver || SuspendedCode.UnobservedOf(task).LastOrDefault() is not { } problem)
             return;
-        // Correct code leaves calls behind that a fault makes fail, for example after a timeout.
+        // Correct code may abandon a call, for example after a timeout, and an injected fault may then fail that call.
         var isLeftCall = Run.HasHadFault && Causes(problem).Any(IsFailedCall);
         if (!isLeftCall && !IsExcused(problem))
             _failedTasks.Add((task, new(process.Name, Run.Now, problem)));
@@ -67,7 +75,7 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
         .Where(failed => SuspendedCode.UnobservedOf(failed.Task).Any() && IsFromUserCode(failed.Failure.Problem))
         .Select(static failed => failed.Failure);
 
-    /// <summary>Fails the run if a process that ends of its own accord leaves a failed task behind.</summary>
+    /// <summary>Fails the run if a process that exits normally has an unobserved faulted task.</summary>
     public void ReportUnawaitedFailure()
     {
         if (UnawaitedFailures().FirstOrDefault() is { } failure)
@@ -85,7 +93,7 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
         _ => [problem],
     };
 
-    /// <summary>Returns whether no fault can excuse an exception.</summary>
+    /// <summary>Returns whether an exception indicates a bug, regardless of injected faults.</summary>
     private static bool IsProgrammingError(Exception problem) => problem switch
     {
         AggregateException all => all.InnerExceptions.Any(IsProgrammingError),

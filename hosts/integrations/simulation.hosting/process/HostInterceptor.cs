@@ -10,7 +10,9 @@ using Microsoft.Extensions.Options;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>The changes to the generic host of a process. It finds the host by the events that WebApplicationFactory uses, too.</summary>
+/// <summary>
+/// Adapts a process's generic host to the simulation. It finds the host through the same diagnostic events as WebApplicationFactory.
+/// </summary>
 internal sealed class HostInterceptor(ApplicationProcess process, Action<IServiceCollection>? overrides, Action<IServiceProvider>? built)
 {
     private static readonly Lazy<IDisposable> Subscription =
@@ -25,7 +27,7 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
 
     public bool HasStarted => StartedAt is not null;
 
-    /// <summary>The host that has started last, until it begins to stop. It is the one that a signal to the process reaches.</summary>
+    /// <summary>The most recently started host, which receives the shutdown signal; null once it begins to stop.</summary>
     public RunningHost? Running { get; private set; }
 
     public static void Subscribe() => _ = Subscription.Value;
@@ -33,8 +35,12 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
     /// <summary>Throws the exception of a background service that has stopped the host. The host only logs it.</summary>
     public void ThrowIfServiceFailed() => _failedService?.GetAwaiter().GetResult();
 
-    /// <summary>Disposes the singletons after the end of the world. Static lists of meters and listeners would keep it alive.</summary>
-    /// <remarks>The container itself would stop at the first service that fails or waits, as many do without their world.</remarks>
+    /// <summary>
+    /// Disposes the singletons after the run. Otherwise static lists of meters and listeners would keep the simulated world in memory.
+    /// </summary>
+    /// <remarks>
+    /// Disposing the container would stop at the first service that throws or waits, as many do once the simulation has ended.
+    /// </remarks>
     public void DisposeServices()
     {
         foreach (var service in _containers.SelectMany(ServiceContainer.DisposablesOf))
@@ -71,14 +77,15 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
         services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(process.Sockets);
         services.RemoveAll<ILoggerProvider>();
         services.RemoveAll<IHostLifetime>().AddSingleton<IHostLifetime, LifetimeWithoutSignals>();
-        // The garbage collector decides when an expired handler closes its connections, and no seed could repeat that.
+        // Never expire handlers: garbage collection decides when an expired handler closes its connections, which is not deterministic.
         services.PostConfigureAll<HttpClientFactoryOptions>(static options => options.HandlerLifetime = Timeout.InfiniteTimeSpan);
-        // Keys that follow from a seed must never reach a real key ring.
+        // Keys derived from the seed are predictable, so they must never reach a real key ring.
         services.PostConfigure<KeyManagementOptions>(options => options.XmlRepository = KeyRing.Of(process.Computer.World));
         overrides?.Invoke(services);
         // The first filter is the outermost.
         services.Insert(0, ServiceDescriptor.Singleton<IStartupFilter>(new ServerErrorFilter(process)));
-        // Libraries such as Serilog replace the factory. The hooks see the loggers of the standard one, whatever its filters say.
+        // Restore the standard logger factory, which libraries such as Serilog replace. The hooks observe its loggers regardless of
+        // filters.
         services.RemoveAll<ILoggerFactory>().RemoveAll(typeof(ILogger<>))
             .AddLogging(static logging => logging.AddProvider(NullLoggerProvider.Instance));
     }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>Logs an exception that the application turns into status 500. ASP.NET Core logs none that a handler has handled.</summary>
+/// <summary>Logs an exception that the application turns into status 500. ASP.NET Core does not log handled exceptions.</summary>
 internal sealed class ServerErrorFilter(ApplicationProcess process) : IStartupFilter
 {
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => pipeline => next(pipeline.Use(Watch));

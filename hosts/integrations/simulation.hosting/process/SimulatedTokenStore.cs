@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Applications;
 
-/// <summary>The tokens of the fencing middleware in a simulated database. A request locks its row until it or its process ends.</summary>
+/// <summary>
+/// Stores the fencing middleware's tokens in a simulated database. A request locks its row until it completes or its process exits.
+/// </summary>
 internal sealed class SimulatedTokenStore(ChaosDatabase database) : ITokenStore
 {
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(50);

@@ -2,7 +2,10 @@ using System.Runtime.ExceptionServices;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>The latest exceptions of a process. Much code catches an exception, and passes on only its message or a status.</summary>
+/// <summary>
+/// Records a process's recent first-chance exceptions, because applications often catch an exception and report only its message or a
+/// status code.
+/// </summary>
 internal sealed class ThrownExceptions
 {
     private const int CountMax = 16;
@@ -38,7 +41,7 @@ internal sealed class ThrownExceptions
 
     private void Add(Exception problem)
     {
-        // Each await throws an exception again.
+        // Deduplicate, because each await rethrows the same exception.
         _latest.Remove(problem);
         _latest.Add(problem);
         if (_latest.Count > CountMax)

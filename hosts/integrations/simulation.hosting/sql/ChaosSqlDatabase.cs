@@ -17,13 +17,13 @@ namespace Quorate.Simulation;
 [SuppressMessage("Design", "CA1001", Justification = "The end of the world releases the database.")]
 public sealed class ChaosSqlDatabase : ChaosResource
 {
-    /// <summary>The databases of all worlds that run now, by the name of their folder.</summary>
+    /// <summary>The databases of all running simulations, keyed by directory name.</summary>
     private static readonly ConcurrentDictionary<string, ChaosSqlDatabase> All = new(StringComparer.Ordinal);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-sql-");
     private readonly SqliteConnection _queries;
 
-    // The fence compares the tokens, in the database.
+    // comparesTokens is false because SqlFence compares the tokens itself, in SQL.
     internal ChaosSqlDatabase(ChaosRun run, string name)
         : base(run, name, comparesTokens: false)
     {
@@ -36,7 +36,7 @@ public sealed class ChaosSqlDatabase : ChaosResource
         All[_folder.Name] = this;
         _queries = new(ConnectionString);
         _queries.Open();
-        // With a write-ahead log, a transaction that is open keeps no reader waiting.
+        // In WAL mode, an open transaction does not block readers.
         Query<string>("PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL; SELECT name FROM sqlite_schema;");
     }
 
@@ -102,11 +102,11 @@ public sealed class ChaosSqlDatabase : ChaosResource
         static string Describe(object? value) => string.Create(CultureInfo.InvariantCulture, $"{value ?? "The query returned a row."}");
     }
 
-    /// <summary>Returns the simulated database of a connection, or null if the connection leads to another one.</summary>
+    /// <summary>Returns the simulated database of a connection, or null if the connection is not to a simulated database.</summary>
     internal static ChaosSqlDatabase? Of(SqliteConnection connection) =>
         All.GetValueOrDefault(Path.GetFileName(Path.GetDirectoryName(connection.DataSource)) ?? "");
 
-    // SQLite has no code for a missing table or column.
+    // Match the message, because SQLite has no specific error code for a missing table or column.
     internal override bool IsPremature(Exception problem) =>
         problem is SqliteException && problem.Message.Contains("no such ", StringComparison.Ordinal);
 

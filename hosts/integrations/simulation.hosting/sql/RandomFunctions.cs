@@ -2,7 +2,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Quorate.Simulation.Sql;
 
-/// <summary>SQLite's functions random and randomblob, with numbers that follow from the seed.</summary>
+/// <summary>Deterministic replacements for SQLite's random() and randomblob(), derived from the seed.</summary>
 internal sealed class RandomFunctions(ChaosRun run, string database)
 {
     private RandomStream _random = new(run.Seed, $"functions of {database}");

@@ -10,7 +10,9 @@ internal sealed record SqlColumn(string Name, string DeclaredType);
 /// <summary>The rows that a statement has returned.</summary>
 internal sealed record SqlResult(SqlColumn[] Columns, List<object[]> Rows);
 
-/// <summary>The whole answer to a command. The command has ended, however little of the answer the application reads.</summary>
+/// <summary>
+/// The fully buffered response to a command. The command has run to completion, even if the application reads only part of it.
+/// </summary>
 internal sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, int RecordsAffected = -1)
 {
     public static SqlAnswer Empty { get; } = new([]);

@@ -5,8 +5,8 @@ namespace Quorate.Simulation.Sql;
 
 /// <summary>The application's end of a connection. It sends the commands of a <see cref="SqliteConnection"/> to its session.</summary>
 /// <remarks>
-/// Statements of the schema do not travel, and neither does the rest of a transaction that has changed the schema. So instances that
-/// start together create it one after the other, and no fault leaves the lock of EF Core's migrations behind.
+/// Schema statements bypass the simulated network, as does the rest of a transaction that has changed the schema. So instances that start
+/// together create the schema one at a time, and no fault can leave EF Core's migration lock held.
 /// </remarks>
 internal sealed class SqlClient : IDisposable
 {
@@ -17,7 +17,9 @@ internal sealed class SqlClient : IDisposable
     private readonly UserFunctions _functions;
     private Transaction? _transaction;
 
-    /// <summary>Whether the database has committed, and only the application's transaction object has yet to learn it.</summary>
+    /// <summary>
+    /// Whether the database has already committed, and Commit is being called only to update the SqliteTransaction object.
+    /// </summary>
     private bool _isCompletingCommit;
 
     public SqlClient(ApplicationProcess process, ChaosSqlDatabase database, SqliteConnection connection)
@@ -30,10 +32,12 @@ internal sealed class SqlClient : IDisposable
     /// <summary>Whether the application was written for another database, such as PostgreSQL.</summary>
     public bool IsStandIn => _process.StandInDatabases.Contains(_database);
 
-    /// <summary>Lets the transaction that has just begun see the commits of others, and lock nothing, until its first write.</summary>
+    /// <summary>
+    /// Emulates READ COMMITTED: until its first write, the new transaction takes no locks and sees other transactions' commits.
+    /// </summary>
     public void UseReadCommitted() => _transaction?.AwaitsFirstWrite = true;
 
-    /// <summary>Runs a synchronous command, or refuses to.</summary>
+    /// <summary>Runs a synchronous command. Fails the run if the command would need a network round trip after startup.</summary>
     public SqliteDataReader ExecuteReader(SqliteCommand command, CommandBehavior behavior) => ToReader(Execute(command), behavior);
 
     public async Task<SqliteDataReader> ExecuteReaderAsync(SqliteCommand command, CommandBehavior behavior, CancellationToken cancel) =>
@@ -60,7 +64,7 @@ internal sealed class SqlClient : IDisposable
         }
     }
 
-    /// <summary>Ends the session after the requests that are on their way, when the connection is closed or the process ends.</summary>
+    /// <summary>Closes the session after its in-flight requests. Called when the connection is closed or the process exits.</summary>
     public void Dispose() => _database.Run.Deliver(TimeSpan.Zero, () =>
     {
         _session.Close();
@@ -74,7 +78,7 @@ internal sealed class SqlClient : IDisposable
         var statement = Prepare(command);
         switch (statement.Kind)
         {
-            // These return nothing, so they wait for the next request, as they do in drivers for other databases.
+            // These statements return nothing, so they are sent with the next request, as other database drivers do.
             case SqlKind.Begin:
             case SqlKind.Savepoint or SqlKind.RollbackToSavepoint when _transaction is not null:
                 (_transaction ??= new()).Prelude.Enqueue(statement);
@@ -186,7 +190,7 @@ internal sealed class SqlClient : IDisposable
         void Reply(SqlAnswer answer) => _database.Run.Deliver(transit.Back, () => _process.Queue(() => answering.SetResult(answer)));
     }
 
-    /// <summary>Records a request for the story, and gives it its place in the order of the session.</summary>
+    /// <summary>Records a request for the failure report, and queues it in the session in send order.</summary>
     private SqlRequest NewRequest(SqlStatement statement, TimeSpan lockTimeout, Loss loss, Action<SqlAnswer> reply)
     {
         if (statement.Guard is { } sent)
@@ -205,7 +209,7 @@ internal sealed class SqlClient : IDisposable
     {
         if (_transaction is not { } transaction || IsEarlyRead(statement))
             return [];
-        // Neither a rollback nor the commit of mere reads may wait for the write lock of a BEGIN IMMEDIATE.
+        // Neither a rollback nor the commit of a read-only transaction may wait for the write lock of a BEGIN IMMEDIATE.
         Queue<SqlStatement> prelude = statement.Kind switch
         {
             SqlKind.Rollback => [],
@@ -229,13 +233,13 @@ internal sealed class SqlClient : IDisposable
     /// <summary>The transaction that the application believes to be open.</summary>
     private sealed class Transaction
     {
-        /// <summary>The statements that wait for the next request.</summary>
+        /// <summary>The BEGIN and savepoint statements that are deferred until the next request.</summary>
         public Queue<SqlStatement> Prelude { get; } = [];
 
-        /// <summary>The last guard of the fence. The story tells later statements with its resource and its token.</summary>
+        /// <summary>The most recent SqlFence guard. The failure report attributes later statements to its resource and token.</summary>
         public (string Resource, long Token)? Guard { get; set; }
 
-        /// <summary>Whether it is READ COMMITTED and has only read so far. Its prelude waits meanwhile.</summary>
+        /// <summary>Whether the transaction is READ COMMITTED and has not written yet. Its BEGIN is deferred until it does.</summary>
         public bool AwaitsFirstWrite { get; set; }
 
         public bool HasTravelled { get; set; }

@@ -4,10 +4,10 @@ using SQLitePCL;
 
 namespace Quorate.Simulation.Sql;
 
-/// <summary>What a broken connection loses.</summary>
+/// <summary>Which message is lost when the connection breaks.</summary>
 internal enum Loss { None, Request, Answer }
 
-/// <summary>The fate of a request and its answer on the network.</summary>
+/// <summary>The simulated network delays and loss for a request and its response.</summary>
 /// <param name="There">The time until the request arrives.</param>
 /// <param name="Back">The time that the answer takes. After a loss, the time from sending until the sender notices the loss.</param>
 /// <param name="Loss">What is lost.</param>
@@ -16,7 +16,7 @@ internal readonly record struct Transit(TimeSpan There, TimeSpan Back, Loss Loss
 /// <summary>A command on its way to the database, or waiting there.</summary>
 /// <param name="Statement">The statement whose answer the sender gets.</param>
 /// <param name="Prelude">The statements that run first: BEGIN and savepoints, which have waited for this request.</param>
-/// <param name="Act">The request in the story.</param>
+/// <param name="Act">The request's entry in the failure report.</param>
 /// <param name="LockTimeout">How long the request waits for the write lock; zero for no limit.</param>
 /// <param name="Loss">What the network loses.</param>
 /// <param name="Reply">Sends the answer.</param>
@@ -30,7 +30,7 @@ internal sealed record SqlRequest(
     public bool IsTimedOut { get; set; }
 }
 
-/// <summary>An error of the database that a fault can cause in correct code.</summary>
+/// <summary>A transient database error, which injected faults can cause even in correct code.</summary>
 internal sealed class TransientSqlException(string message, int code) : SqliteException(message, code)
 {
     public override bool IsTransient => true;

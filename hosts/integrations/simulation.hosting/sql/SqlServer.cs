@@ -3,13 +3,16 @@ namespace Quorate.Simulation.Sql;
 /// <summary>The sessions of a database, the queue for its write lock, and the network that leads to it.</summary>
 internal sealed class SqlServer(ChaosSqlDatabase database)
 {
-    /// <summary>By how much a delay is rarer inside of a transaction, where it stops all other writers.</summary>
+    /// <summary>How many times rarer delays are inside a transaction, where they block all other writers.</summary>
     private const int TransactionFactor = 8;
 
     private static readonly TimeSpan UsualDelay = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(30);
 
-    /// <summary>One in so many statements of a storm is disturbed. Some bugs need many faults, and others much work between them.</summary>
+    /// <summary>
+    /// During a storm, one in N statements gets a fault. Each seed picks one N, because some bugs need frequent faults and others need
+    /// progress between faults.
+    /// </summary>
     private static readonly int[] Odds = [8, 24, 72];
 
     private readonly int _odds = Odds[new RandomStream(database.Run.Seed, $"odds of {database.Name}").Below(Odds.Length)];
@@ -22,8 +25,8 @@ internal sealed class SqlServer(ChaosSqlDatabase database)
         return _sessions[^1];
     }
 
-    /// <summary>Draws the fate of the next request of a computer.</summary>
-    /// <param name="sender">The name of the computer.</param>
+    /// <summary>Randomly chooses the delays and loss for a machine's next request.</summary>
+    /// <param name="sender">The name of the machine.</param>
     /// <param name="mayBeDisturbed">Whether a storm can affect the request.</param>
     /// <param name="holdsLock">Whether other writers may have to wait for the request.</param>
     public Transit DrawTransit(string sender, bool mayBeDisturbed, bool holdsLock)

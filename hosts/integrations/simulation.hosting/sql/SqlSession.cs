@@ -10,7 +10,7 @@ internal sealed class SqlSession : IDisposable
 {
     private const int BusySnapshot = raw.SQLITE_BUSY | (2 << 8);
 
-    /// <summary>With this timeout, a command fails at once where it would wait for a lock in real time. Zero means no limit.</summary>
+    /// <summary>A command timeout that fails immediately instead of waiting for a lock in real time. Zero would wait forever.</summary>
     private const int NoWait = -1;
 
     private readonly ChaosSqlDatabase _database;
@@ -96,7 +96,7 @@ internal sealed class SqlSession : IDisposable
         var wasInTransaction = IsInTransaction;
         if (!wasInTransaction && statement.Kind == SqlKind.Rollback)
             return SqlAnswer.Empty;
-        // The rest of a transaction that has ended must not commit statement by statement.
+        // Reject the remaining statements of a rolled-back transaction, which would otherwise autocommit.
         if (!wasInTransaction && statement.NeedsTransaction)
             return SqlAnswer.Of(TransientSqlException.RolledBack(_database.Name));
         if (statement.Kind == SqlKind.RollbackToSavepoint)
@@ -107,7 +107,7 @@ internal sealed class SqlSession : IDisposable
         }
         catch (SqliteException busy) when (busy is { SqliteErrorCode: raw.SQLITE_BUSY, SqliteExtendedErrorCode: not BusySnapshot })
         {
-            // Nothing is written yet, but the command may have begun a transaction, and will do so again.
+            // Nothing is written yet, but roll back any transaction that the command began, because the retry begins it again.
             if (!wasInTransaction)
                 RollBack();
             return null;
@@ -181,7 +181,7 @@ internal sealed class SqlSession : IDisposable
         return raw.SQLITE_OK;
     }
 
-    /// <summary>Ignores the settings with which SQLite would wait in real time, or keep readers out.</summary>
+    /// <summary>Ignores PRAGMAs that would make SQLite wait in real time or block readers.</summary>
     private static int Authorize(object state, int action, utf8z name, utf8z value, utf8z database, utf8z trigger)
     {
         if (action != raw.SQLITE_PRAGMA)

@@ -31,7 +31,7 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
 {
     private const int ValueLengthMax = 60, DescriptionLengthMax = 210;
 
-    /// <summary>The part of that guard that does not depend on its idle timeout.</summary>
+    /// <summary>The prefix of the PostgreSQL guard statement, which is the same for every idle timeout.</summary>
     private static readonly string PostgreSqlGuardStart = SqlFence.PostgreSql.GuardSql.Split("RETURNING")[0];
 
     public SqlKind Kind { get; } = KindOf(Text);
@@ -41,17 +41,17 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
 
     public bool EndsTransaction => Kind is SqlKind.Commit or SqlKind.Rollback;
 
-    /// <summary>The resource and the token, if this is the guard of the fence.</summary>
+    /// <summary>The resource and the token, if this is a SqlFence guard statement.</summary>
     public (string Resource, long Token)? Guard =>
         Text == SqlFence.Sqlite.GuardSql && Find("@resource")?.Value is string resource && Find("@token")?.Value is long token
             ? (resource, token)
             : null;
 
-    /// <summary>Copies a command, which its sender may change or dispose while the statement travels.</summary>
+    /// <summary>Copies a command, which its sender may change or dispose while the statement is in flight.</summary>
     public static SqlStatement Of(SqliteCommand command, bool needsTransaction) =>
         new(command.CommandText, [.. command.Parameters.Cast<SqliteParameter>().Select(Copy)], needsTransaction);
 
-    /// <summary>Replaces a statement of the fence for PostgreSQL or SQL Server with that for SQLite.</summary>
+    /// <summary>Replaces a SqlFence statement for PostgreSQL or SQL Server with its SQLite equivalent.</summary>
     public SqlStatement WithSqliteFence()
     {
         if (Text == SqlFence.PostgreSql.CreateTableSql || Text == SqlFence.SqlServer.CreateTableSql)
@@ -61,7 +61,7 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
         return this;
     }
 
-    /// <summary>Returns a line for the story, with values in place of the parameters.</summary>
+    /// <summary>Returns a line for the failure report, with values in place of the parameters.</summary>
     public string Describe()
     {
         if (Guard is { } guard)
@@ -82,7 +82,9 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
         _ => string.Create(CultureInfo.InvariantCulture, $"{value}"),
     };
 
-    /// <summary>Keeps more of the end, where a statement has its values and a list its newest item.</summary>
+    /// <summary>
+    /// Elides the middle of a long text. Keeps more of the end, which holds a statement's values or a list's newest item.
+    /// </summary>
     private static string Shorten(string text, int lengthMax) =>
         text.Length <= lengthMax ? text : $"{text[..(lengthMax / 3)]}…{text[^(lengthMax * 2 / 3)..]}";
 
@@ -118,7 +120,7 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
         return copy;
     }
 
-    // The properties of a parameter do not tell whether its size and its type were set.
+    // Parameters are cloned, because their public properties do not reveal whether the size and type were set explicitly.
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern object MemberwiseClone(object original);
 

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Simulation.Sql;
 
-/// <summary>The simulated time behind CURRENT_TIMESTAMP and all functions for dates.</summary>
+/// <summary>Supplies simulated time to CURRENT_TIMESTAMP and SQLite's date functions.</summary>
 /// <remarks>SQLite takes the time from its "virtual file system". This is a copy of the default one, with another clock.</remarks>
 internal static unsafe partial class SqliteClock
 {

@@ -4,8 +4,8 @@ using Microsoft.Data.Sqlite;
 
 namespace Quorate.Simulation.Sql;
 
-/// <summary>The hooks that give the commands of Microsoft.Data.Sqlite to a <see cref="SqlClient"/>, and refuse other databases.</summary>
-/// <remarks>All synchronous methods end in ExecuteReader, also those that begin and end a transaction.</remarks>
+/// <summary>The hooks that redirect Microsoft.Data.Sqlite commands to a <see cref="SqlClient"/>, and reject other databases.</summary>
+/// <remarks>All synchronous methods call ExecuteReader, including those that begin and end a transaction.</remarks>
 internal sealed class SqliteHooks : HookGroup
 {
     public override void Install()
@@ -36,14 +36,14 @@ internal sealed class SqliteHooks : HookGroup
         using var connection = new SqliteConnection("Data Source=:memory:");
         test.Expect(nameof(IProcess.Refuse), () => connection.Open());
         connection.Open();
-        // An asynchronous method without its hook ends here too, and is then refused as synchronous.
+        // An async method whose hook is missing also reaches ExecuteReader, where it is rejected as a synchronous call.
         using var command = new SqliteCommand("SELECT 1", connection);
         test.Expect(nameof(IProcess.Refuse), () => command.ExecuteScalar());
         test.Expect(nameof(IProcess.Refuse), () => command.ExecuteNonQuery());
         test.Expect(nameof(IProcess.Refuse), () => command.ExecuteReader().Dispose());
     }
 
-    /// <summary>Leaves the process, because the setter may wait for a lock that a thread of another test holds.</summary>
+    /// <summary>Runs the setter outside the simulation, because it may wait for a lock that a thread of another test holds.</summary>
     private static bool SetConnectionString(SqliteConnection __instance, string? __0)
     {
         if (ApplicationProcess.Current is not { } process)
@@ -73,7 +73,7 @@ internal sealed class SqliteHooks : HookGroup
     {
         if (IProcess.Current is not null)
             ChaosSqlDatabase.Of(__instance)?.OpenConnections.Remove(__instance);
-        // The end of a process has closed its sessions.
+        // A process that has exited has already closed its sessions.
         if (ApplicationProcess.Current is { IsOver: false })
             DisposeSubstitute(__instance);
     }
@@ -96,7 +96,9 @@ internal sealed class SqliteHooks : HookGroup
             ClientOf(__instance)?.UseReadCommitted();
     }
 
-    /// <summary>Skips the preparation, because only the session knows the tables of its transaction.</summary>
+    /// <summary>
+    /// Skips Prepare in a simulated process, because only the server-side session sees tables created in the open transaction.
+    /// </summary>
     private static bool Prepare() => IProcess.Current is null;
 
     private static bool ExecuteReader(SqliteCommand __instance, CommandBehavior __0, ref SqliteDataReader __result)
@@ -126,7 +128,7 @@ internal sealed class SqliteHooks : HookGroup
     private static bool CommitAsync(DbTransaction __instance, CancellationToken __0, ref Task __result) =>
         __instance is not SqliteTransaction open || Send(open.Connection, ref __result, client => client.CommitAsync(open, __0));
 
-    /// <summary>Leaves the process, because the method asks about the temporary table that the reader reads.</summary>
+    /// <summary>Runs GetSchemaTable outside the simulation, because it queries the local temporary table that backs the reader.</summary>
     private static bool GetSchemaTable(SqliteDataReader __instance, ref DataTable __result)
     {
         if (ApplicationProcess.Current is not { } process)
@@ -145,7 +147,9 @@ internal sealed class SqliteHooks : HookGroup
         return SkipOriginal;
     }
 
-    /// <summary>Returns the calling process's client for a connection. Returns null outside of a process, or if it is closed.</summary>
+    /// <summary>
+    /// Returns the calling process's client for a connection. Returns null outside of a process, or if the connection is closed.
+    /// </summary>
     private static SqlClient? ClientOf(SqliteConnection? connection)
     {
         if (IProcess.Current is null || connection is not { State: ConnectionState.Open })

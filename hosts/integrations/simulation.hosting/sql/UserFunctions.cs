@@ -3,7 +3,9 @@ using SQLitePCL;
 
 namespace Quorate.Simulation.Sql;
 
-/// <summary>The functions and collations that an application or EF Core has added to a connection. Its session needs them too.</summary>
+/// <summary>
+/// Copies the functions and collations that an application or EF Core registers on a connection to its server-side session.
+/// </summary>
 internal sealed class UserFunctions(SqliteConnection client, SqliteConnection session)
 {
     private int _copied;
