@@ -32,7 +32,7 @@ public sealed class ApplicationTests : IDisposable
     }
 
     [Fact]
-    public async Task The_application_takes_over_and_the_database_refuses_the_former_leader()
+    public async Task The_application_takes_over_and_the_database_rejects_the_previous_leader()
     {
         await using var other = new QuorateConnection(_ensemble.ConnectionString);
         await using var former = await other.Election("/billing/invoice-run").AcquireLeadershipAsync(_timeout.Token);
@@ -49,7 +49,7 @@ public sealed class ApplicationTests : IDisposable
     }
 
     [Fact]
-    public async Task Orders_come_from_a_service_that_has_registered_itself()
+    public async Task The_order_service_is_called_through_service_discovery()
     {
         var builder = OtherService();
         builder.AddQuorateClient("quorate", options => options.ConnectionString = _ensemble.ConnectionString);
@@ -65,7 +65,7 @@ public sealed class ApplicationTests : IDisposable
     }
 
     [Fact]
-    public async Task Settings_come_from_the_ensemble_of_the_test()
+    public async Task Configuration_is_loaded_from_the_in_memory_cluster()
     {
         await using var connection = new QuorateConnection(_ensemble.ConnectionString);
         await connection.EnsureExistsAsync("/billing/settings", cancellationToken: _timeout.Token);
@@ -80,7 +80,7 @@ public sealed class ApplicationTests : IDisposable
     [Theory]
     [InlineData("/v1/traces", "hold lock")]
     [InlineData("/v1/metrics", "quorate.client.lease.hold.duration")]
-    public async Task A_collector_learns_of_a_lock(string path, string name)
+    public async Task Lock_traces_and_metrics_reach_an_OpenTelemetry_collector(string path, string name)
     {
         var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var collector = OtherService().Build();

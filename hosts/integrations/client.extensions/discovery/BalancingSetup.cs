@@ -6,8 +6,8 @@ namespace Quorate;
 
 /// <summary>Puts a <see cref="BalancingHandler"/> in front of each handler of Microsoft's service discovery.</summary>
 /// <param name="services">The services of the application.</param>
-/// <param name="microsofts">Microsoft's default factory, which this class wraps. YARP gets its handlers through this interface.</param>
-internal sealed class BalancingSetup(IServiceProvider services, IServiceDiscoveryHttpMessageHandlerFactory microsofts)
+/// <param name="defaultFactory">Microsoft's factory, which this class wraps. YARP gets its handlers through this interface.</param>
+internal sealed class BalancingSetup(IServiceProvider services, IServiceDiscoveryHttpMessageHandlerFactory defaultFactory)
     : IHttpMessageHandlerBuilderFilter, IServiceDiscoveryHttpMessageHandlerFactory
 {
     /// <summary>Discovery becomes the last handler, so that each attempt of a retrying handler can go to another instance.</summary>
@@ -26,7 +26,7 @@ internal sealed class BalancingSetup(IServiceProvider services, IServiceDiscover
     public HttpMessageHandler CreateHandler(HttpMessageHandler handler)
     {
         var balancing = Balancing(handler);
-        balancing.InnerHandler = microsofts.CreateHandler(handler);
+        balancing.InnerHandler = defaultFactory.CreateHandler(handler);
         return balancing;
     }
 
