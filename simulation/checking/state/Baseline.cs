@@ -11,6 +11,7 @@ internal sealed class Baseline(World world) : Checker
     /// <summary>Ends all clients, and lets time pass until nothing is left of them. The world must be at rest.</summary>
     public void Run()
     {
+        var served = world.Members.Where(IsServingMember).ToList();
         world.Checkers.Write("all clients exit, and an operator closes their sessions.");
         foreach (var client in world.Actors)
             client.ExitForGood();
@@ -25,8 +26,9 @@ internal sealed class Baseline(World world) : Checker
             if (!world.RunUntil(world.Now + CheckInterval))
                 return;
             leftover = world.Members.Where(IsServingMember).Select(FindLeftover).FirstOrDefault(static text => text is not null);
+            leftover ??= FindOutage(served);
         }
-        while ((leftover is not null || world.Leader is null) && world.Now < due);
+        while (leftover is not null && world.Now < due);
         if (leftover is not null)
             Report(leftover);
     }
@@ -47,6 +49,15 @@ internal sealed class Baseline(World world) : Checker
             BinaryPrimitives.WriteInt64LittleEndian(id, session.Value);
             leader.Ask(OperatorRequest.ExpireSession, id);
         }
+    }
+
+    /// <summary>Only members that serve are checked, so a member must not pass by ceasing to serve.</summary>
+    private string? FindOutage(List<MemberComputer> served)
+    {
+        if (world.Leader is not { Server.Membership: var membership })
+            return "All clients have left, and the cluster has no leader.";
+        var lost = served.Find(member => membership.Find(member.Id) is not null && !IsServingMember(member));
+        return lost is null ? null : $"All clients have left, and {lost.Name} no longer serves.";
     }
 
     private static bool IsServingMember(MemberComputer member) =>

@@ -54,6 +54,18 @@ public sealed class StateCheckTests
         Assert.All(world.Members, static member => Assert.True(member.Server is { SessionCount: 0, ConnectionCount: 0 }));
     }
 
+    [Fact]
+    public void The_baseline_check_fails_if_no_member_is_left_to_check()
+    {
+        var world = RunUntilBrokenAt(new(Small, checkers: []));
+        var baseline = new Baseline(world);
+        world.Checkers.Use([baseline]);
+        foreach (var member in world.Members)
+            member.GiveUp();
+        baseline.Run();
+        Assert.Equal(nameof(Baseline), world.Checkers.Violation?.Checker);
+    }
+
     /// <summary>Returns a world with an inconsistency that no client can notice: a peer that differs from its member.</summary>
     private static World WithBrokenInvariant()
     {
