@@ -25,7 +25,7 @@ public final class Application extends Thread {
     private int failures;
     private long longestNanos;
 
-    /** Apache's client, which here also tells the member that it has chosen. */
+    /** Apache's client, extended to expose the port of the member that it connected to. */
     private final class Client extends ZooKeeper {
         Client(String servers) throws Exception {
             super(servers, SESSION_TIMEOUT_MS, Application.this::stateChanged);

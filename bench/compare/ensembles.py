@@ -18,18 +18,18 @@ CONNECTIONS, ROUNDS_MAX = 48, 5
 WRITE_RATES, TLS_RATE, MIXED_RATE = (100, 1000, 5000), 1000, 2000
 READ_PERCENTS, PERCENTILES = (50, 95), (50, 99, 99.9)
 PLOT_STEP_SECONDS = 0.25
-# The rows ask for their snapshots. By default, ZooKeeper would write its whole tree after every 50,000 to 100,000 writes.
+# Disables periodic snapshots, which ZooKeeper takes every 50,000 to 100,000 writes. The benchmarks trigger theirs explicitly.
 FEW_SNAPSHOTS = ['snapCount=10000000']
 LARGE_VALUE, LARGE_RATE = {'first': 999 * KEYS, 'keys': 1, 'bytes': 1_000_000}, 10
 FIRST_PATH, APPLICATION_SESSIONS, SETTLE_SECONDS = '/000/0000000', 30, 2
-# For each row, its label, its scenario of load/recipes.c, and the options of that.
+# For each row: its label, its scenario in load/recipes.c, and the scenario's options.
 RECIPES = {
     'lock': ('handovers of a lock per second, 10 contenders', 'lock', {'connections': 10}),
     'lock-one': ('acquisitions of an uncontended lock per second', 'lock', {'connections': 1}),
     'registrations': ('registrations per second that come and go under 100 watches', 'register', {'connections': 100}),
     'queue': ('tasks per second in a queue of 1,000 with 12 workers', 'queue', {'connections': 12, 'keys': 1000}),
 }
-# ZooKeeper gives up a silent leader after syncLimit ticks, and Quorate after 0.5 s. The other two lines keep their limits as they were.
+# Brings ZooKeeper's leader timeout (syncLimit ticks) close to Quorate's 0.5 s. The last two settings compensate for the shorter tick.
 SHORT_TICKS = ['tickTime=200', 'syncLimit=3', 'initLimit=100', 'maxSessionTimeout=40000']
 
 
@@ -42,7 +42,7 @@ class Sample(NamedTuple):
 
 class OpenLoop(NamedTuple):
     start: float
-    cpu_microseconds: float  # of all members, for each request
+    cpu_microseconds: float  # per request, summed over all members
     samples: list
 
     def reads(self):
@@ -88,7 +88,7 @@ def throughput(comparison, ensembles):
 
 
 def recipe(name, comparison, ensembles):
-    """The first session is at a follower, as two of three clients are."""
+    """Measures a recipe. The first session connects to a follower, as two out of three clients do."""
     label, scenario, shape = RECIPES[name]
     options = comparison.options
 
@@ -120,7 +120,7 @@ def without_sessions(comparison, ensembles, label='CPU time of three members wit
         return {product: sum(member.cpu_seconds() for member in ensembles[product]) for product in services_of(ensembles)}
 
     seconds = 40 * comparison.options.seconds
-    time.sleep(seconds / 10)  # The work of the previous row ends.
+    time.sleep(seconds / 10)  # Let background work from the previous row finish.
     before = cpu_seconds()
     time.sleep(seconds)
     after = cpu_seconds()
@@ -242,7 +242,7 @@ def snapshot_files(member):
 
 
 def rewrite_half_an_interval(members, znodes):
-    """Starts over if a periodic snapshot of the follower has shortened the journal that its restart replays."""
+    """Writes half a snapshot interval of journal. Starts over if the follower took a snapshot, which would shorten its replay."""
     follower = leader_last(members)[0]
     before = snapshot_files(follower)
     rewrite(members, znodes, intervals=0.5)
@@ -349,7 +349,7 @@ def application(comparison, ensembles):
 
 
 def failures(comparison):
-    """These rows restart the members all the time, so a short warm-up is all that they can have."""
+    """Uses only a short warm-up, because these rows keep restarting the members."""
     with started([product.tuned() for product in comparison.services], 3, comparison.options) as ensembles:
         warm_up(ensembles, comparison.options.seconds / 5)
         comparison.attempt(['failover'], failover, ensembles)

@@ -1,7 +1,7 @@
-// The floor: what Linux charges for a request, whatever the server does. One thread polls, receives once and sends once.
+// The floor: a minimal server that measures the unavoidable OS cost of a request. One thread polls, receives once and sends once.
 // It speaks just enough of ZooKeeper's protocol for load/. It keeps nothing but the lengths that replies must have, and writes only
 // their headers: a body is whatever the buffer holds. All sets of one poll share a flush, and are answered after it.
-// With certificates it is the floor of mutual TLS, for reads and handshakes.
+// Given certificates, it measures the minimum cost of mutual TLS reads and handshakes.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
@@ -20,7 +20,7 @@ enum { PARENT_BYTES = 4, PARENTS_MAX = 1000, SOCKETS_MAX = 1 << 16, EVENTS_MAX =
 
 static struct { int value_bytes, list_bytes; } parents[PARENTS_MAX];
 static struct { bool has_session; char *rest; size_t rest_bytes; SSL *tls; } connections[SOCKETS_MAX];
-static int watchers[SOCKETS_MAX], watcher_count; // of any znode
+static int watchers[SOCKETS_MAX], watcher_count; // one list for all znodes
 static char input[BUFFER_BYTES], output[BUFFER_BYTES];
 
 // The replies that wait for the flush. They fill the beginning of the output.
@@ -90,7 +90,7 @@ static bool serve(int socket)
         memcpy(input, connections[socket].rest, length);
     SSL *tls = connections[socket].tls;
     if (tls && !SSL_is_init_finished(tls))
-        return SSL_accept(tls) == 1; // It blocks, but the load makes one handshake at a time.
+        return SSL_accept(tls) == 1; // This blocks, but the load generator makes one handshake at a time.
     size_t room = BUFFER_BYTES - length;
     ssize_t received = tls ? SSL_read(tls, input + length, (int)room) : recv(socket, input + length, room, 0);
     if (received <= 0)

@@ -1,5 +1,5 @@
-// A library for LD_PRELOAD that sends connections to other ports: REDIRECT="FROM:TO FROM:TO". A member listens on the address that the
-// others know, so nothing else can put a proxy between two of them without privileges.
+// An LD_PRELOAD library that redirects connections to other ports: REDIRECT="FROM:TO FROM:TO". A member binds the same address that its
+// peers dial, so this is the only unprivileged way to put a proxy between them.
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-// The floor of a replicated write: what Linux and the disk charge when three processes store a record, and reply after two have flushed it.
+// The floor of a replicated write: the unavoidable OS and disk cost when three processes store a record, and reply after two have flushed
+// it.
 //
 // A follower forwards a write to the leader, which sends it to both followers. Each member has a thread that polls its sockets, and a
 // thread that writes and flushes its journal. When two members have a record, the leader tells the follower whose client waits for it.
@@ -43,7 +44,7 @@ typedef struct
     bool is_member, has_session, is_ready;
     int member;
     int waiting_writes;
-    uint64_t sent, released; // positions in the stream of output; what follows the released part waits for a commit
+    uint64_t sent, released; // offsets in the output stream; bytes after released wait for a commit
     Buffer input, output;
 } Connection;
 
@@ -60,7 +61,7 @@ static Connection connections[SOCKETS_MAX];
 static int ready_sockets[SOCKETS_MAX], ready_count; // those with released output
 static struct { int socket; uint64_t flushed, awaited, told; } members[MEMBERS];
 static uint64_t last_index, committed;
-static struct { WaitingWrite ring[WAITING_MAX]; uint64_t received, logged, answered; } writes; // of this member's clients, in their order
+static struct { WaitingWrite ring[WAITING_MAX]; uint64_t received, logged, answered; } writes; // from local clients, in arrival order
 static Buffer unwritten;
 static struct { Buffer records; uint64_t last_index; bool is_busy; sem_t is_due; } batch;
 static struct { int file; off_t end; } journal;
@@ -180,7 +181,7 @@ static void commit_as_leader(void)
             tell(follower, (Message){.kind = COMMIT}, NULL);
 }
 
-// The next two return the length of the first message or request, or 0 if it is incomplete.
+// take_message and take_request return the number of bytes consumed, or 0 if the input is incomplete.
 static size_t take_message(int socket, const char *bytes, size_t available)
 {
     Message message;
@@ -310,7 +311,7 @@ static void write_batch(void)
     journal.end += length;
 }
 
-// This thread also sends what follows from a flush, which saves waking the other thread.
+// After a flush, this thread sends the acknowledgements and replies itself, to avoid waking the polling thread.
 static void *run_disk_thread(void *unused)
 {
     while (sem_wait(&batch.is_due) == 0)

@@ -24,7 +24,7 @@ START_SECONDS_MAX = 120
 PORTS_PER_ENSEMBLE = 20
 HEAP_STEP_MIB, HEAP_MIB_MAX = 100, 2000
 KEYS = 10_000  # KEYS_PER_PARENT of load/load.h
-# A heap that never has to grow, short pauses of the collector, and no file of statistics whose writes could prolong these pauses.
+# A fixed heap, short GC pauses, and no hsperfdata file, whose writes could prolong the pauses.
 # Without a limit on the size of a log file, a restart would read all writes since the last periodic snapshot.
 TUNING = ['-Xms2g', '-Xmx2g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=50', '-XX:+UseTransparentHugePages', '-XX:+PerfDisableSharedMem',
           '-Dzookeeper.txnLogSizeLimitInKb=131072']
@@ -96,7 +96,7 @@ def load_until_served(scenario, members, **options):
 
 
 def sync_file_system(folder):
-    """Flushes what earlier work left in the page cache. Linux would write it back up to 30 s later, and stall another product's flushes."""
+    """Flushes dirty pages from earlier work. Linux would write them back up to 30 s later, and stall another product's flushes."""
     subprocess.run(['sync', '--file-system', folder], check=True)
 
 
@@ -219,7 +219,7 @@ class Floor(Product):
     name = 'floor'
 
     def members(self, folder, port, size, lines=()):
-        """Prepares the floor of one server, or the floor of three members. It has no zoo.cfg for the lines."""
+        """Prepares the single-server or replicated floor. Ignores lines, because the floor has no zoo.cfg."""
         homes = [folder / f'member-{i + 1}' for i in range(size)]
         for home in homes:
             home.mkdir(parents=True)
@@ -298,7 +298,7 @@ class Quorate(ZooCfgProduct):
         return int(0.8 * znodes)
 
     def write_snapshot(self, member):
-        """Asks for the snapshot of a backup, as quorate snapshot does, and waits for its end. Nothing is copied."""
+        """Triggers a snapshot by requesting a backup, as quorate snapshot does, and waits for it. Nothing is copied."""
         with socket.socket(socket.AF_UNIX) as control:
             control.settimeout(START_SECONDS_MAX)
             control.connect(str(member.folder / 'data' / 'quorate.sock'))

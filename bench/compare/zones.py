@@ -17,7 +17,7 @@ SHORT_JOURNAL = ['snapCount=1000', 'snapSizeLimitInKb=1024', 'preAllocSize=4096'
 
 
 class Proxies:
-    """Each passes connections on to a port, with a delay in both directions. They do not limit the bytes in flight."""
+    """TCP proxies that add latency in both directions. They do not limit the bytes in flight."""
 
     def __init__(self):
         self.loop = asyncio.new_event_loop()

@@ -34,17 +34,17 @@ internal enum Dimension
     DataBytes,
     /// <summary>1 if the leaves are ephemerals of the client.</summary>
     Ephemeral,
-    /// <summary>The entries of a leaf's ACL, beside one for the client.</summary>
+    /// <summary>The number of entries in a leaf's ACL, in addition to the client's own.</summary>
     AclEntries,
     /// <summary>1 if these entries are addresses, 0 if they are users.</summary>
     IpEntries,
-    /// <summary>1 if each leaf has another ACL.</summary>
+    /// <summary>1 if each leaf has a different ACL.</summary>
     DistinctAcls,
     /// <summary>1 if that ACL does not let the watchers read.</summary>
     Private,
-    /// <summary>The identities of the client, beside its address.</summary>
+    /// <summary>The number of identities that the client has, in addition to its IP address.</summary>
     Identities,
-    /// <summary>The levels that have a quota, from the lowest.</summary>
+    /// <summary>The number of levels that have a quota, counted from the deepest.</summary>
     Quotas,
     QuotaTextBytes,
     Watchers,
@@ -53,18 +53,18 @@ internal enum Dimension
     WatchedLevels,
     /// <summary>0 for persistent watches, 1 for recursive ones, 2 for one-shot watches.</summary>
     WatchKind,
-    /// <summary>The binary logarithm of the default limit on lists, divided by the limit in force.</summary>
+    /// <summary>How many times the default limit on list size is halved.</summary>
     ListLimitShift,
     OperationCount,
-    /// <summary>What the operations name: 0 the first leaf, 1 one leaf after the other, 2 their parent, 3 a missing znode.</summary>
+    /// <summary>The operations' target: 0 for the first leaf, 1 for each leaf in turn, 2 for their parent, 3 for a missing znode.</summary>
     Target,
-    /// <summary>The auth entries in the ACL that an operation sends; without any it is open to all.</summary>
+    /// <summary>The number of auth entries in the ACL that an operation sends; 0 for the open ACL.</summary>
     AuthEntries,
     /// <summary>1 if the last operation of a multi fails.</summary>
     Fails,
 }
 
-/// <summary>A request, and the state that it meets.</summary>
+/// <summary>A request, and the server state that it runs against.</summary>
 internal sealed class CostCase(CostRequest request, int[] values)
 {
     public static readonly Dimension[] Dimensions = Enum.GetValues<Dimension>();
@@ -100,7 +100,7 @@ internal sealed class CostCase(CostRequest request, int[] values)
         }
     }
 
-    /// <summary>Returns the values of a dimension. The greatest are near the default limits of a server.</summary>
+    /// <summary>Returns a dimension's range. The maximums are near a server's default limits.</summary>
     public static (int Least, int Most) RangeOf(Dimension dimension) => dimension switch
     {
         Dimension.Depth => (1, 250),
@@ -119,7 +119,7 @@ internal sealed class CostCase(CostRequest request, int[] values)
         _ => (0, 1),
     };
 
-    /// <summary>Returns the case with another value in one dimension, moved into its range.</summary>
+    /// <summary>Returns a copy with one dimension changed, clamped to its range.</summary>
     public CostCase With(Dimension dimension, long value)
     {
         int[] changed = [.. values];

@@ -3,7 +3,7 @@ using Quorate.Kernel.Primitives;
 
 namespace Quorate.Simulation.Costs;
 
-/// <summary>A search for expensive requests: it keeps the worst case of each request under each objective, and varies these.</summary>
+/// <summary>A search for expensive requests. It keeps the worst case for each request and objective, and mutates those cases.</summary>
 /// <param name="seed">Decides all variations.</param>
 /// <param name="sizeMax">The largest <see cref="CostCase.Size"/> to try.</param>
 internal sealed class CostSearch(ulong seed, long sizeMax)
@@ -17,7 +17,7 @@ internal sealed class CostSearch(ulong seed, long sizeMax)
     private readonly Dictionary<(CostRequest, Func<Cost, double>), Cost> _worst = [];
 
     /// <summary>Runs trials, and stops at the first that exceeds its budget.</summary>
-    /// <returns>The cost of that trial, without the dimensions that it does not need; or null.</returns>
+    /// <returns>That trial's cost, with irrelevant dimensions minimized; null if all trials stayed within budget.</returns>
     public Cost? Run(int trials)
     {
         for (var trial = 0; trial < trials; trial++)
@@ -44,7 +44,7 @@ internal sealed class CostSearch(ulong seed, long sizeMax)
         return cost;
     }
 
-    /// <summary>Varies a known case, or sometimes begins anew: a hidden cost often needs several large dimensions at once.</summary>
+    /// <summary>Mutates a known case, or sometimes draws a new one: a hidden cost often needs several large dimensions together.</summary>
     private CostCase Draw()
     {
         var isFresh = !_worst.TryGetValue((Any(Requests), Any(Objectives)), out var known) || _random.Below(3) == 0;
@@ -54,7 +54,7 @@ internal sealed class CostSearch(ulong seed, long sizeMax)
                 drawn = Varied(drawn, dimension);
         while (drawn.Size > sizeMax)
         {
-            // The best of a few, so that dimensions that cost little stay large.
+            // Try halving a few dimensions and keep the smallest case, so that cheap dimensions stay large.
             var halved = Enumerable.Range(0, 8).Select(_ => Any(CostCase.Dimensions)).Select(cut => drawn.With(cut, drawn[cut] / 2));
             drawn = halved.Prepend(drawn).MinBy(static smaller => smaller.Size)!;
         }

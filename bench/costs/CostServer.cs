@@ -28,7 +28,7 @@ internal sealed class CostServer
 
     public CostServer(Limits limits)
     {
-        // A snapshot is paid for by the log before it, not by the request that it interrupts.
+        // Disable snapshots. Their cost is amortized over the preceding log, and must not be charged to the measured request.
         var settings = new Settings { EnforceQuota = true, SnapshotEveryEntries = int.MaxValue, SnapshotEveryBytes = long.MaxValue };
         var unwindowed = limits with { WriteWindowFloor = int.MaxValue };   // the worst case: a fast disk has opened the window
         _driver = new(new(settings, unwindowed, seed: 1, NullTrace.Instance), new(this));
@@ -57,7 +57,7 @@ internal sealed class CostServer
         return _connections;
     }
 
-    /// <summary>Sends a request, and lets the server do all that follows from it. A frame above the default limit is not sent.</summary>
+    /// <summary>Sends a request, and runs the server until it is idle. A frame above the default limit is not sent.</summary>
     public void Request(ulong connection, OpCode op, Action<JuteWriter> record) => Send(connection, writer =>
     {
         new RequestHeader(1, op).Write(writer);

@@ -14,12 +14,12 @@ namespace Quorate.Simulation.Costs;
 /// </summary>
 internal sealed class CostTrial
 {
-    /// <summary>How often a request may touch each byte of its size.</summary>
+    /// <summary>The work budget per byte of a request's size.</summary>
     private const int TouchesEach = 32;
 
     private const int Item = WorkMeter.ItemBytes;
 
-    /// <summary>The size that every request has: its way through the connection, the log and the sessions.</summary>
+    /// <summary>The fixed overhead charged to every request, for connection, log and session handling.</summary>
     private const int RequestBytes = 4 * Item;
 
     /// <summary>Upper bounds of the encoded size of the identities and the ACL entries that a trial uses.</summary>
@@ -57,8 +57,8 @@ internal sealed class CostTrial
         is CostRequest.SetData or CostRequest.Check or CostRequest.Delete or CostRequest.CreateAndDelete or CostRequest.SetQuota;
 
     /// <summary>
-    /// Makes the request twice, and returns the cost that is nearer to its budget. Only the first may use the work that was paid when the
-    /// state was created, so a request that can be repeated must pay for itself.
+    /// Sends the request twice, and returns the cost that uses more of its budget. Only the first request is credited with the work of
+    /// building the state, so a repeatable request must stay within its own budget.
     /// </summary>
     public Cost Measure()
     {
@@ -76,7 +76,7 @@ internal sealed class CostTrial
         return new(_case, work, TouchesEach * size + 2 * paid + ForAcls() + ForWatches() + ForEphemerals(), traffic);
     }
 
-    /// <summary>Returns the levels in the paths of some operations. Each counts as an item.</summary>
+    /// <summary>Returns the total number of path segments in the operations. Each counts as one work item.</summary>
     private long Levels(int operations) => operations * (_case.Request == CostRequest.CreateAndDelete ? 2 : 1) * (_levels.Length + 1L);
 
     private long IdentitiesOf(Dimension dimension) => (_case[dimension] + 1) * IdentityBytes;

@@ -30,7 +30,7 @@ internal static class FailedCalls
                 await Console.Error.WriteLineAsync("haproxy is not installed. On Debian: apt-get install haproxy");
                 return 2;
             }
-            // The long outage runs beside the other situations, which run one after the other.
+            // The long outage runs in parallel with the other situations, which run sequentially.
             using var twoAtOnce = new SemaphoreSlim(2);
             var rows = Situations(TimeSpan.FromSeconds(parsed.GetValue(outage)))
                 .Where(situation => situation.Name.Contains(parsed.GetValue(only)!, StringComparison.Ordinal))

@@ -79,7 +79,7 @@ internal sealed class Fleet(string quorate, int port, CancellationToken cancel) 
 
     public void CutHalf() => _relay.Silence();
 
-    /// <summary>Replaces the callers by new ones, which have only the files of the old ones. Only their calls count.</summary>
+    /// <summary>Restarts the callers, which keep only their cache files. Calls made before the restart are not counted.</summary>
     public async Task RestartCallers()
     {
         await Task.WhenAll(_direct.Stop(), _proxied.Stop());
@@ -92,7 +92,7 @@ internal sealed class Fleet(string quorate, int port, CancellationToken cancel) 
     {
         var (direct, proxied) = (_direct.Stop(), _proxied.Stop());
         var failed = (await direct).Where(static call => call.Instance is null).ToList();
-        // No caller can save a call that was in flight at a killed instance, or know that one hangs before a call to it has timed out.
+        // Unavoidable failures: calls in flight to a killed instance, and calls to a hung instance before the first one timed out.
         var ejected = failed.Where(call => call.End > _hung).Select(static call => call.End).DefaultIfEmpty().Min();
         var avoidable = failed.Count(call => !(call.Start < _killed && Stopwatch.GetElapsedTime(call.Start, _killed) < CallTimeout)
             && !(_hung > 0 && call.End > _hung && call.Start < ejected));
@@ -140,7 +140,7 @@ internal sealed class Fleet(string quorate, int port, CancellationToken cancel) 
         await _host.StartAsync(cancel);
         var clients = _host.Services.GetRequiredService<IHttpClientFactory>();
 
-        // HAProxy answers 503 until its first lookup. A new HttpClient gets no such allowance.
+        // HAProxy answers 503 until its first DNS lookup, so wait for that. A restarted HttpClient must succeed immediately.
         await Uses(_proxy, warmsUp ? Size : 1);
         await Uses(clients.CreateClient("orders"), warmsUp ? Size : 0);
         (_direct, _proxied) = (new(() => clients.CreateClient("orders")), new(() => _proxy));

@@ -5,7 +5,7 @@ namespace Quorate.Bench.Discovery;
 /// <summary>A call that has ended.</summary>
 /// <param name="Start">When it began, as a timestamp of <see cref="Stopwatch"/>.</param>
 /// <param name="End">When it ended.</param>
-/// <param name="Instance">Who has answered; null if it has failed.</param>
+/// <param name="Instance">The instance that answered; null if the call failed.</param>
 internal readonly record struct Call(long Start, long End, string? Instance);
 
 /// <summary>Begins 100 calls per second, whether or not the earlier ones have ended. It never repeats a call.</summary>
@@ -36,7 +36,7 @@ internal sealed class SteadyCaller : IDisposable
         }
     }
 
-    /// <summary>Begins no more calls, and returns all.</summary>
+    /// <summary>Stops making calls, and returns the results of all calls made.</summary>
     public Task<Call[]> Stop()
     {
         Dispose();

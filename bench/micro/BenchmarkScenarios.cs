@@ -6,12 +6,12 @@ namespace Quorate.Bench;
 /// <summary>The scenarios for measuring the speed of the simulator.</summary>
 internal static class BenchmarkScenarios
 {
-    /// <summary>The number of seeds for a figure. Seeds differ, mainly in the number of requests that clients complete.</summary>
+    /// <summary>The number of seeds per measurement. Seeds differ mainly in how many requests the clients complete.</summary>
     public const ulong Seeds = 8;
 
     /// <summary>
-    /// Creates the storm that the swarm draws for five members from a seed, for 60 s: settings, limits, network, disks and faults. It has
-    /// ten clients, two of each workload, that send requests until the end.
+    /// Creates a 60 s fault storm on five members, with settings, limits, network, disks and faults drawn from a seed. Ten clients take the
+    /// workloads in turn, and send requests throughout.
     /// </summary>
     /// <param name="seed">Determines the faults and their times.</param>
     public static Scenario Storm(ulong seed)

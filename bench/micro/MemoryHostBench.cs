@@ -5,7 +5,7 @@ using Quorate.Kernel;
 namespace Quorate.Bench;
 
 /// <summary>Starts an in-memory server, as each test of an application would.</summary>
-/// <remarks>The code is compiled already.</remarks>
+/// <remarks>JIT compilation time is not included.</remarks>
 public class MemoryHostBench
 {
     private static readonly byte[] Connect = Frames.WithLength(Frames.Connect());

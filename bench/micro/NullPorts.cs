@@ -17,7 +17,7 @@ internal sealed class NullWorld
         ReplyBytes += frames.Length;
     }
 
-    /// <summary>Counts a closed connection. No benchmark expects more than the end of its own sessions.</summary>
+    /// <summary>Counts a connection that the server closed. Benchmarks expect this only when they close a session.</summary>
     public void Close() => ClosedByServer++;
 
     public void Begin(DiskTicket ticket) => _done.Enqueue(ticket);

@@ -1,15 +1,15 @@
 namespace Quorate.Bench.Soak;
 
-/// <summary>A use of each recipe that must leave nothing behind. The soak test and the retention test both repeat them.</summary>
+/// <summary>One use of each recipe, which must not leak. The soak test and the retention test both repeat these uses.</summary>
 internal sealed class RecipeChurn(
     QuorateConnection connection, ServiceRegistry registry, TreeCache quietCache, ServiceView quietView, ServiceView busyView)
 {
     private const string Raised = "/churn/raised", Cached = "/churn/cached";
 
-    /// <summary>What stays open for as long as the connection, only so that it could retain something.</summary>
+    /// <summary>Stalled readers that stay open as long as the connection, to expose any memory that they retain.</summary>
     private readonly List<IAsyncDisposable> _residents = [];
 
-    /// <summary>One use. The number is new each time, and so are the names made from it. The token ends a use that hangs.</summary>
+    /// <summary>One use of a recipe. The number is unique, and gives fresh znode names. The token cancels a use that hangs.</summary>
     public delegate Task Use(RecipeChurn churn, int number, CancellationToken cancel);
 
     public static IReadOnlyDictionary<string, Use> Uses { get; } = new Dictionary<string, Use>
@@ -139,7 +139,7 @@ internal sealed class RecipeChurn(
     private Task AbandonReader<T>(int n, Func<CancellationToken, IAsyncEnumerable<T>> read, CancellationToken cancel) =>
         Abandon(n, async gone => await read(gone).CountAsync(gone), cancel);
 
-    /// <summary>Starts a wait, and cancels it after a varying number of round trips, so at any of its steps.</summary>
+    /// <summary>Starts a wait, and cancels it after a varying number of round trips, to exercise cancellation at every step.</summary>
     private async Task Abandon(int n, Func<CancellationToken, Task> wait, CancellationToken cancel)
     {
         using var gone = new CancellationTokenSource();

@@ -14,7 +14,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
 
     private const string Ledger = "/ledger", Setting = "/settings/large";
 
-    /// <summary>Large enough to fill the members' fixed buffers during the warm-up, and to show a retained value in minutes.</summary>
+    /// <summary>Large enough to fill the members' fixed buffers during the warm-up, and to make a leak visible within minutes.</summary>
     private const int SettingBytes = 64 << 10;
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);

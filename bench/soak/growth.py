@@ -54,7 +54,7 @@ def judge(samples):
 
 
 def stalls(samples, activity):
-    """Whether an activity went without a success for too long. A process that is stuck does not grow either."""
+    """Whether an activity went too long without a success. A stuck process would otherwise pass the growth check."""
     limit = min(STALL_MINUTES, samples[-1]['minute'] / 2)
     reached = {}
     for sample in samples:

@@ -10,7 +10,7 @@ using Quorate.Simulation.Costs;
 namespace Quorate.Bench;
 
 /// <summary>
-/// Measures the times that a batch takes in the simulator, and prints them as a line of a scenario (docs/simulator.md).
+/// Measures real batch processing costs, and prints them as a scenario line for the simulator (docs/simulator.md).
 /// </summary>
 /// <remarks>Each figure is the best of many short rounds, so that other processes on the machine do not count.</remarks>
 internal static class Calibration

@@ -9,7 +9,7 @@ internal static class FleetCosts
 {
     private static readonly int[] Sizes = [1000, 2000, 5000, 10_000];
 
-    /// <summary>The parts of a run, each with the second at which it ends. The run before the first has no clients.</summary>
+    /// <summary>The phases of a run, each with its end time in seconds. No client connects before the first phase.</summary>
     private static readonly (string Name, int End)[] Parts =
         [("all connect within 5 s", 8), ("an idle minute", 68), ("a minute in which the leader is killed", 128)];
 

@@ -9,7 +9,7 @@ namespace Quorate.Bench;
 /// <summary>
 /// Measures how long the most expensive requests hold the kernel thread: the longest time from an input to the next chance to take another.
 /// </summary>
-/// <remarks>Most requests use up a limit with its default value. The time is the CPU time of the best of several rounds.</remarks>
+/// <remarks>Most cases reach one of the default limits. The result is the lowest CPU time of several rounds.</remarks>
 internal sealed partial class LongestSteps
 {
     private const int Rounds = 3;
@@ -208,7 +208,7 @@ internal sealed partial class LongestSteps
         Took(begun);
     }
 
-    /// <summary>Ends batches until the server needs no further one at once.</summary>
+    /// <summary>Runs batches until the server has no immediate work left.</summary>
     private void Settle()
     {
         do

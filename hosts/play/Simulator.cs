@@ -6,7 +6,7 @@ using Quorate.Simulation.Stories;
 
 namespace Quorate.Play;
 
-/// <summary>The functions that the page calls. They are those of <see cref="Playthrough"/>.</summary>
+/// <summary>Exposes <see cref="Playthrough"/> to the page's JavaScript.</summary>
 [SupportedOSPlatform("browser")]
 internal static partial class Simulator
 {

@@ -5,20 +5,20 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli;
 
-/// <summary>Parses and runs a command line, of the process or in quorate shell.</summary>
+/// <summary>Parses and runs a command line: either the process's own, or one typed into quorate shell.</summary>
 internal static class CommandLines
 {
     public const string EmptyArgument = "An argument is empty. Specify a file or directory.";
 
     private const int Refused = 1, Failed = 2;
 
-    /// <summary>By default the parser replaces each word that begins with @ by the content of a file, also the data for a znode.</summary>
+    /// <summary>Disables response files. By default the parser replaces any @word with a file's content, even in znode data.</summary>
     public static ParserConfiguration Literal { get; } = new() { ResponseFileTokenReplacer = null };
 
     /// <summary>Runs the command line of this process, unless .NET has corrupted one of its arguments. Returns the exit code.</summary>
     public static async Task<int> Run(ParseResult parsed, string[] arguments)
     {
-        // The program of a job gets its words byte for byte.
+        // The arguments of a job's program are passed on byte for byte, so they need not be UTF-8.
         var ofProgram = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .Where(static result => result.Argument.Name == JobOptions.ProgramName).Sum(static result => result.Tokens.Count);
         return InputText.FindCorrupt(arguments, arguments.Length - ofProgram) is { } index
@@ -97,7 +97,9 @@ internal static class CommandLines
         .Replace(" (QuorateOptions.RequestTimeout)", "", StringComparison.Ordinal)
         .Replace("(QuorateOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
-    /// <summary>Exit code 1 of simulate and chaos means a finding, and that of a job is its program's. They fail with others.</summary>
+    /// <summary>
+    /// Returns a command's exit code for errors. simulate and chaos reserve 1 for findings, and jobs pass on their program's code.
+    /// </summary>
     private static int FailureOf(ParseResult parsed, int usual) => parsed.CommandResult.Command.Name switch
     {
         Simulate.Name => Simulate.Refused,

@@ -39,8 +39,12 @@ internal sealed class InterruptSignal : IDisposable
     /// <summary>Records that this process has received a signal.</summary>
     public static void Received(int signal) => Interlocked.Or(ref _received, UnixProcess.SetOf(signal));
 
-    /// <summary>Ends this process by SIGHUP, SIGINT or SIGTERM, if it has received that signal and the exit code stands for it.</summary>
-    /// <remarks>Callers tell the two apart: systemd takes exit code 143 for a failure, and a shell goes on after exit code 130.</remarks>
+    /// <summary>
+    /// Re-raises SIGHUP, SIGINT or SIGTERM if this process received that signal and the exit code is 128 plus its number.
+    /// </summary>
+    /// <remarks>
+    /// Exiting with that code is not equivalent: systemd treats 143 as a failure, and a shell script continues after 130.
+    /// </remarks>
     public static void DieIfStopped(int exitCode)
     {
         var signal = exitCode - Signalled;

@@ -2,27 +2,27 @@ using Quorate.Cli;
 using Quorate.Cli.Chaos;
 using Quorate.Cli.Jobs;
 
-// Socket callbacks then run on the threads that poll the sockets, which halves the cost of a wake-up. A few such threads with many requests
-// per wake-up are enough. .NET reads both variables once, at the first socket.
+// Run socket callbacks on the polling threads, which halves the cost of a wake-up. A few such threads are enough, because each wake-up
+// handles many requests. .NET reads both variables once, when the first socket is created.
 SetIfUnset("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 SetIfUnset("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorCount / 4).ToString(CultureInfo.InvariantCulture));
-// .NET verifies no certificate for a user without a home folder. Container runtimes give such a user this one, too.
+// .NET cannot verify certificates for a user without a home directory. Container runtimes also default HOME to /.
 if (Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify) is "" or "/")
     SetIfUnset("HOME", "/");
-// .NET looks into the home folder at each handshake. That can be a network volume that hangs, and the server needs nothing there.
+// .NET reads the home directory on each TLS handshake. It may be on a hung network volume, and the server needs nothing from it.
 if (args is ["serve" or "import", ..] && OperatingSystem.IsLinux())
     Environment.SetEnvironmentVariable("HOME", "/");
-// An idle thread of the pool spins before it sleeps. Under a CPU limit, the clients lack that time.
+// Idle thread pool threads spin before they sleep. Under a CPU limit, that wastes quota needed to serve clients.
 if (args is ["serve" or "import", ..])
     AppContext.SetData("System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "0");
 
 Terminal.ReserveStreams();
-// Each job waits for its guard, which needs none of the other commands.
+// A job waits for its guard process to start, so skip building the other commands.
 if (args is [JobGuard.Name, ..])
     return await CommandLines.Run(JobGuard.Command().Parse(args, CommandLines.Literal));
 if (args is [InstanceGuard.Name, _, ..])
     return InstanceGuard.Run(args[1..]);
-// The first use of the console changes the mode of the terminal, which belongs to the program of a job: see JobOptions.Print.
+// The first use of Console changes the terminal mode, which a job must leave to its program: see JobOptions.Print.
 if (args is not ["lock" or "elect" or "register", ..])
 {
     Terminal.EscapeOutput();

@@ -5,16 +5,16 @@ internal static class ReportRows
 {
     public static void Write(string name, string value) => Console.WriteLine($"  {name,-11}{value}");
 
-    /// <summary>Says how to hand over a new data folder if it belongs to root: a server rarely runs as root.</summary>
+    /// <summary>Prints a chown hint if a new data directory is owned by root, because a server rarely runs as root.</summary>
     public static void WriteOwner(string folder)
     {
-        // Root without CAP_CHOWN keeps the files in the folder of a user.
+        // Without CAP_CHOWN, the new files stay owned by root even in another user's directory.
         if ((FileStatus.Of(folder)?.Owner == 0 || FileStatus.Of(Path.Combine(folder, "superblock"))?.Owner == 0)
             && !FolderAccess.IsOfGroup(folder))
             Write("owner", $"root; if the server runs as another user: chown -R USER {FolderAccess.QuotedTree(folder)}"
                 + CommandToOpen(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))));
 
-        // Missing folders above it were created as private as itself. They contain nothing else.
+        // Missing parents were created with the same private mode, so they need chmod. They are recognized by having a single entry.
         static string CommandToOpen(string? above) =>
             above is not null && FileStatus.Of(above) is { Owner: 0, Mode: var mode } && !mode.HasFlag(UnixFileMode.OtherExecute)
             && Directory.EnumerateFileSystemEntries(above).Take(2).Count() == 1

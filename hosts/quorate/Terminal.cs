@@ -4,10 +4,10 @@ namespace Quorate.Cli;
 /// <remarks>WriteLine writes exactly one line, so that a name or a message cannot forge another. Write keeps line breaks.</remarks>
 internal static class Terminal
 {
-    /// <summary>Why text has not reached the standard output, and what to do; null if all has.</summary>
+    /// <summary>The error message for a failed write to standard output; null if no write has failed.</summary>
     public static string? Failure { get; private set; }
 
-    /// <summary>Fills the descriptors of closed standard streams. Otherwise the next file or socket would get their output.</summary>
+    /// <summary>Opens /dev/null on closed standard descriptors. Otherwise the next file or socket would receive their output.</summary>
     public static void ReserveStreams()
     {
         while (File.Exists("/dev/null"))
@@ -19,7 +19,9 @@ internal static class Terminal
         }
     }
 
-    /// <summary>Opens a file, or the standard input for null. As /dev/stdin, a socket or another user's pipe cannot be opened.</summary>
+    /// <summary>
+    /// Opens a file, or standard input for null. Avoids reopening /dev/stdin, which fails for a socket or another user's pipe.
+    /// </summary>
     public static Stream OpenInput(string? path)
     {
         if (path is not null && (FileStatus.Of(path) is { IsRegular: true } || PrivateFiles.DescriptorOf(path) is not "0"))
@@ -36,7 +38,7 @@ internal static class Terminal
             _ = Jobs.UnixProcess.Control(descriptor, SetFlags, flags & ~NonBlocking);
     }
 
-    /// <summary>Whether a path such as /dev/fd/5 leads to a descriptor of the runtime. Inherited ones lack FD_CLOEXEC.</summary>
+    /// <summary>Whether a path such as /dev/fd/5 names a descriptor that the caller did not pass. Inherited ones lack FD_CLOEXEC.</summary>
     public static bool IsNotInherited(string path) => OperatingSystem.IsLinux()
         && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor)
         && Jobs.UnixProcess.Control(descriptor, 1, 0) != 0;   // F_GETFD
@@ -45,7 +47,7 @@ internal static class Terminal
     public static string Describe(Exception failure) =>
         $"Cannot write to standard output: {failure.GetBaseException().Message.TrimEnd('.')}. Check where it is redirected.";
 
-    /// <summary>Begins to escape. Call this first.</summary>
+    /// <summary>Makes the console escape control characters. Call this before any output.</summary>
     public static void EscapeOutput()
     {
         Console.SetOut(new EscapingWriter(WriterOf(Console.OpenStandardOutput()), static e => Failure = Describe(e)));
@@ -60,7 +62,7 @@ internal static class Terminal
         return scope;
     }
 
-    /// <summary>Writes a text whose line breaks are Quorate's own.</summary>
+    /// <summary>Writes multi-line text without escaping its line breaks. They must not come from untrusted input.</summary>
     public static void WriteLines(this TextWriter writer, string text) => writer.Write(text + writer.NewLine);
 
     private static StreamWriter WriterOf(Stream stream) => new(stream, Console.Error.Encoding) { AutoFlush = true };

@@ -41,7 +41,7 @@ internal static class Verbs
 
         var help = root.Options.OfType<HelpOption>().Single();
         help.Action = new Help(groups, znodes, (HelpAction)help.Action!);
-        // These are paths of znodes here.
+        // Remove the Windows-style help aliases, because they are valid znode paths.
         foreach (var alias in (string[])["/h", "/?"])
             help.Aliases.Remove(alias);
         return root;

@@ -8,7 +8,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-// So many connections at a time open, call or close. That fits into the backlog of ZooKeeper's port.
+// GROUP connections open, call or close at a time, which fits in ZooKeeper's listen backlog.
 enum { GROUP = 40, RECEIVE_BYTES_MIN = 256, SOURCE_ADDRESSES = 64 };
 
 static uint8_t *reserve(Buffer *buffer, size_t length)
@@ -56,7 +56,7 @@ bool dial(Connection *connection, int port, int timeout_seconds)
     setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     setsockopt(connection->socket, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = timeout_seconds}, sizeof(struct timeval));
 
-    // From a single address, the search for a free port would take longer than the rest of a connect.
+    // Use several source addresses. With only one, finding a free port would dominate the time to connect.
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK + (uint32_t)random() % SOURCE_ADDRESSES)};
     setsockopt(connection->socket, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &(int){1}, sizeof(int));
     if (bind(connection->socket, (struct sockaddr *)&address, sizeof address) != 0)

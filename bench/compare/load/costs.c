@@ -1,9 +1,9 @@
-// What clients cost that only watch a list, only ping, or only reconnect.
+// Measures the cost of clients that only watch a child list, only ping, or only reconnect.
 #include "load.h"
 #include <stdio.h>
 #include <unistd.h>
 
-// The keys are providers that start within the time. The connections are their consumers.
+// Registers --keys service providers over --seconds, while --connections consumers watch and re-read the list.
 void measure_storm(void)
 {
     enum { PROVIDER_NAME_BYTES = 600 };
@@ -49,7 +49,7 @@ static double server_resident_mib(void)
     return (double)pages * (double)sysconf(_SC_PAGESIZE) / (1 << 20);
 }
 
-// The pings are evenly spaced, as those of independent clients nearly are. So each of them wakes the server.
+// Spaces pings evenly, to approximate independent clients. Each ping therefore wakes the server separately.
 static void ping_for(Pool *pool, double seconds, long *pings)
 {
     Connection *ready[EVENTS_MAX];

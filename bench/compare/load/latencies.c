@@ -90,7 +90,7 @@ void measure_notifications(void)
     close_pool(&writer);
 }
 
-// Tries the members in turn. It waits less than the usual clients, so that the pause is that of the servers.
+// Tries the members in turn. Retries faster than real clients, so that the measured pause reflects the servers, not client backoff.
 static void attach_to_any(Connection *connection)
 {
     for (double start = seconds_now(); seconds_now() - start < SESSION_SECONDS; usleep(20000))

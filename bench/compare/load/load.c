@@ -1,5 +1,5 @@
 // A load generator for servers on 127.0.0.1. It shares the cores with the server, so it uses one thread and no client library.
-// A wrong or missing reply ends it with exit code 1, because such a run is no measurement.
+// It exits with code 1 on a wrong or missing reply, because the measurement would be invalid.
 #include "load.h"
 #include <getopt.h>
 #include <stdarg.h>

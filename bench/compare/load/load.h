@@ -8,7 +8,7 @@ enum
 {
     KEYS_PER_PARENT = 10000,
     VALUE_BYTES_MAX = 1000000,
-    // So few requests always fit into the send buffer of a socket.
+    // Small enough that all outstanding requests fit in the send buffer of a socket.
     OUTSTANDING_MAX = 64,
     SESSION_SECONDS = 30,
     PING_SECONDS = SESSION_SECONDS / 3,
@@ -24,7 +24,7 @@ typedef enum
     SET,
     LIST,
     WATCH,        // asks for an event at the next change of a key
-    WATCH_LIST,   // does what a client needs to know the children of a parent, now and after each event
+    WATCH_LIST,   // lists the children of a parent, and sets a child watch
     PING,
     CREATE_BATCH, // creates consecutive keys in one multi
     CREATE_EPHEMERAL,
@@ -37,7 +37,7 @@ typedef enum
     WATCH_RECURSIVE,
 } Operation;
 
-// A path is /ppp/kkkkkkk: the number of the parent and that of the key. The lists are those of the parent.
+// A path is /ppp/kkkkkkk: the parent number, then the key number. List operations read the parent.
 enum { PARENT_BYTES = 4, NAME_BYTES = 7, PATH_BYTES = PARENT_BYTES + 1 + NAME_BYTES, PATH_BYTES_MAX = 1024 };
 
 typedef struct
@@ -59,10 +59,10 @@ typedef struct
     int socket;
     Buffer input, output;
     uint32_t sent, answered; // without pings
-    uint32_t pings;          // that have no answer yet
+    uint32_t pings;          // unanswered pings
     uint32_t events;
     size_t received_bytes;
-    size_t listed_bytes;     // how much the client knows of the list that it watches
+    size_t listed_bytes;     // the size of the last reply to WATCH_LIST
     Buffer reply;            // the body of the last reply to send_path_request
     bool found_no_node;      // whether that was a WATCH, and its znode was gone
     bool has_expired;        // the server has refused to attach its session; the next open asks for a new session

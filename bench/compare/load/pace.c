@@ -31,8 +31,8 @@ typedef struct
 typedef struct
 {
     Pool pool;
-    History *histories; // of each connection
-    int readers;        // the first connections of the pool
+    History *histories; // one per connection
+    int readers;        // how many of the pool's first connections send reads
     long reads, writes, outstanding;
     double next_due;
 } Loop;

@@ -60,7 +60,7 @@ static void run(Loop *loop, double seconds, long requests_max)
     }
 }
 
-// The time includes the wait for the last replies: a server that answers in large batches would gain or lose a batch at a fixed end.
+// The time includes draining the last replies. With a fixed cutoff, a server that replies in large batches would gain or lose a batch.
 static void measure(Operation operation)
 {
     Loop loop = {.pool = open_pool(options.connections), .operation = operation};

@@ -83,7 +83,7 @@ static void run_for(void (*run)(void), double seconds)
     run();
 }
 
-// The time includes the work that is under way at the end.
+// The measured time includes finishing the operations that are in flight at the deadline.
 static void measure(void (*run)(void))
 {
     run_for(run, options.seconds / 3); // the warm-up
@@ -93,7 +93,7 @@ static void measure(void (*run)(void))
     close_pool(&pool);
 }
 
-// Writes the path of the contender ahead of a client, by the list in its last reply. Returns false if there is none.
+// Finds a client's predecessor in the child list of its last reply, and stores its path. Returns false if there is none.
 static bool find_predecessor(const Client *client, char path[PATH_BYTES_MAX])
 {
     const char *own_number = client->own + strlen(client->own) - SEQUENCE_DIGITS;
@@ -175,7 +175,7 @@ static void step_provider(Client *client)
     }
 }
 
-// A registration counts once every watcher has heard of its beginning and its end.
+// A registration is complete once every watcher has received both its create and its delete event.
 static void run_registrations(void)
 {
     for (int i = 0; i < PROVIDERS; i++)

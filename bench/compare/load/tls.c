@@ -46,7 +46,7 @@ int tls_send(Connection *connection, const void *bytes, size_t length)
 
 int tls_receive(Connection *connection)
 {
-    // A whole record, since epoll would not report a rest that stays in OpenSSL.
+    // Read a whole record, because epoll would not report bytes left in OpenSSL's buffer.
     uint8_t record[SSL3_RT_MAX_PLAIN_LENGTH];
     int length = outcome(connection, SSL_read(connection->tls, record, sizeof record));
     if (length > 0)

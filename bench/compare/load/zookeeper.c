@@ -19,7 +19,7 @@ typedef struct Session
 {
     uint8_t zxid[8], id[8], password[PASSWORD_BYTES]; // all zeros ask for a new session
     uint8_t watched_zxid[8];
-    // Outstanding requests are alike.
+    // All outstanding requests have the same operation and expected reply length.
     Operation operation;
     size_t body_bytes;
     bool keeps_replies;
@@ -118,7 +118,7 @@ static void append_multi_header(Buffer *output, int opcode)
     append_int(output, -1); // the error, which only replies use
 }
 
-// A multi that fails has no error in the header of its reply. Its reply has another length, however.
+// A failed multi has no error in its reply header, so failure is detected by the reply's length.
 static void request_batch(Connection *connection, Request request)
 {
     Session *session = connection->session;

@@ -9,7 +9,7 @@ for (const dialog of document.querySelectorAll('dialog'))
 
 export const isDialogOpen = () => $('dialog[open]') !== null;
 
-/** Offers the moves of a machine beside its card, and calls back with the text of the chosen move. */
+/** Shows a machine's actions in a menu next to its card, and passes the chosen move to the callback. */
 export function showMenu({ world, moves }, card, choose) {
   const menu = $('#menu'), form = $('#menu form'), node = Number(card.value);
   form.innerHTML = `<h2 id="machine">${nameOf(world, node)}</h2>`

@@ -53,5 +53,5 @@ export const placeOf = znode => /\d{10}$/.test(znode.path) ? Number(znode.path.s
 
 export const sessionOf = (world, znode) => world.sessions.find(session => session.id === znode.session);
 
-/** The nodes in the text of a move. */
+/** Parses the node numbers from a move such as "cut-3-6". */
 export const nodesOf = move => move.split('-').slice(1).map(Number);

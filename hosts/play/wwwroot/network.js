@@ -90,7 +90,7 @@ function route(world, from, to) {
     return t => back(1 - t);
   }
   const a = boxes[from], b = boxes[to], kinds = `${world.machines[from].kind} ${world.machines[to].kind}`;
-  // To the upper members a line goes through the middle of the ring. Behind a lower member it would seem to end there.
+  // Route lines to the upper members through the ring's center. A line passing behind a lower member would seem to end there.
   if (kinds === 'member writer' && a.bottom < boxes[2].top)
     return curve([a.x, a.y], [boxes[0].x, a.y], [boxes[0].x, boxes[2].bottom], [b.x, b.y]);
   if (isRing || (kinds === 'member member' && to === from + 1))
@@ -99,7 +99,7 @@ function route(world, from, to) {
     return curve([a.x, a.top], [a.x, a.top - 20], [b.x, b.top - 20], [b.x, b.top]);
   if (kinds !== 'member caller')
     return downward(a, b);
-  // The line of the caller passes between the first two copies.
+  // The caller's line passes between the first two service instances.
   const [first, second] = ofKind(world, 'instance').map(copy => boxes[copy.node]), gap = { ...first, x: (first.x + second.x) / 2 };
   const parts = [
     downward(a, gap), straight({ x: gap.x, y: gap.top }, { x: gap.x, y: gap.bottom }),

@@ -11,8 +11,8 @@ const TRACK_FRAMES = 600;
 
 let simulator, timeline;
 let position = 0;      // in frames; between two frames the later one is shown
-let direction = 0;     // of time: 1, -1, or 0 while it stands still
-let task = null;       // work that takes several turns of the browser; it returns true when it is done
+let direction = 0;     // playback: 1 forward, -1 backward, 0 paused
+let task = null;       // work spread over several animation frames; returns true when it is done
 let shown = null;      // the frame on the page; null if the page must be updated
 let isBuilt = false, lastTick = 0, addressTimer;
 
@@ -150,7 +150,7 @@ function work() {
   updateAddress();
 }
 
-/** Puts the current moment into the address. Browsers limit how often that may happen, so it waits until dragging has ended. */
+/** Stores the current position in the URL. This is debounced, because browsers rate-limit history updates. */
 function updateAddress() {
   const link = position > 0 || direction === 0 ? timeline.linkTo(current()) : `#${timeline.story}`;
   clearTimeout(addressTimer);

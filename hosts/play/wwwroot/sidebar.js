@@ -56,7 +56,7 @@ function eventsOf({ frames, moves }, number) {
   return events;
 }
 
-/** Returns how the last job in charge before a frame was stopped, and how many frames earlier; false unless it was killed or frozen. */
+/** Returns whether the previous leader job was killed or frozen, and how many frames ago; false if it was neither. */
 function stopOfHolder(frames, number) {
   const holderOf = ({ world }) => world.machines.find(machine => machine.kind === 'job' && machine.activity === 'Holding');
   const last = frames.slice(0, number).findLastIndex(holderOf);

@@ -5,7 +5,7 @@ import { text } from './texts.js';
 /** The resource on which each kind of machine acts. */
 const RESOURCES = { job: '/billing', naive: '/naive-leader', turns: '/printer' };
 
-/** The fault that a machine has if a move can end it. */
+/** Maps each repair move to its fault. A machine has the fault whenever that move is offered. */
 const FAULTS = { Start: 'killed', Connect: 'cut', Correct: 'slow', Free: 'full' };
 
 export function buildStage(world) {

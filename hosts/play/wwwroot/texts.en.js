@@ -1,5 +1,5 @@
 // English. A step of a story has a sentence before its move, a button, and a sentence while the result is awaited.
-// In sentences, {0} and {1} are the machines of the newest move. In buttons, {0} is those of the proposed move.
+// In sentences, {0} and {1} are the machines in the latest move. In buttons, {0} lists the machines in the proposed move.
 export default {
   'services.title': 'Who is there?',
   'services.kill.before': 'Four instances of a service are listed in a <b>registry</b>, so the caller knows which ones it can call.',

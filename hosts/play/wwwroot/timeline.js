@@ -32,7 +32,7 @@ export class Timeline {
     return `#${this.story}${moves.join('')}@${secondsOf(frame)}`;
   }
 
-  /** Works towards a frame for a short time, so that the page stays responsive. Returns whether the frame is there. */
+  /** Simulates toward a frame for one time slice, so that the page stays responsive. Returns whether the frame is ready. */
   compute(frame) {
     return frame < this.frames.length || this.#simulateTo(frame);
   }
@@ -45,7 +45,7 @@ export class Timeline {
       this.#simulated = null;
   }
 
-  /** Works towards the scenario that ends at a frame. Returns its text, or null if another call is needed. */
+  /** Simulates toward a frame for one time slice. Returns the scenario up to that frame, or null if another call is needed. */
   scenario(frame) {
     if (!this.#simulateTo(frame))
       return null;

@@ -116,7 +116,7 @@ internal sealed class ChaosCommand
         }
         catch (StartRefusedException e)
         {
-            Console.Error.WriteLines($"quorate: {e.Message}");   // with the lines of the program's output
+            Console.Error.WriteLines($"quorate: {e.Message}");   // keeps the line breaks of the quoted program output
             return ChaosExit.Refused;
         }
     }

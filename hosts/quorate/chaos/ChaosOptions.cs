@@ -4,11 +4,11 @@ namespace Quorate.Cli.Chaos;
 /// <param name="Program">The program and its arguments, raw, with their placeholders.</param>
 /// <param name="Instances">How many instances each run has.</param>
 /// <param name="SessionTimeout">The timeout that the relay asks for, for each session.</param>
-/// <param name="Acts">Matches a line that only the holder prints.</param>
-/// <param name="Ready">Matches a line that ends the start of an instance.</param>
+/// <param name="Acts">Matches a line that only the leader or lock holder prints. Each such line is called an act.</param>
+/// <param name="Ready">Matches the line that an instance prints once it has started.</param>
 /// <param name="Only">The one plan to run; null for all.</param>
 /// <param name="Skipped">The plans not to run.</param>
-/// <param name="Jobs">The most runs at a time.</param>
+/// <param name="Jobs">The maximum number of parallel runs.</param>
 internal sealed partial record ChaosOptions(
     string[] Program, int Instances, TimeSpan SessionTimeout, Regex? Acts, Regex? Ready, Plan? Only, Plan[] Skipped, int Jobs)
 {

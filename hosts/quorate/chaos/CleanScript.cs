@@ -1,8 +1,8 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The script of a run without a fault. It records what is normal, and refuses a program that cannot be judged.</summary>
+/// <summary>The script of a fault-free run. It records the baseline behavior, and rejects a program that cannot be tested.</summary>
 /// <param name="run">The run.</param>
-/// <param name="warmUp">How long to wait before the first stage, after the instances have come to rest.</param>
+/// <param name="warmUp">How long to wait between the instances becoming idle and the first stage.</param>
 internal sealed class CleanScript(Run run, TimeSpan warmUp)
 {
     private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(3), ActsLimit = TimeSpan.FromSeconds(30);
@@ -15,7 +15,7 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
     private RunLog Log => run.Log;
 
     /// <summary>Returns the record of the run; null if the run was disturbed.</summary>
-    /// <exception cref="StartRefusedException">The program or an option is not fit for a sweep.</exception>
+    /// <exception cref="StartRefusedException">The program cannot be tested with these options.</exception>
     public async Task<CleanRun?> Perform(CancellationToken cancel)
     {
         await run.Perform(Script, cancel);
@@ -67,7 +67,7 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
         await UntilUnlessFailed(() => Log.Now >= first.At + ObservationTime, ObservationTime);
         bool HasActed() => Log.Events.Count(each => each is RunEvent.Acted && each.At >= first.At) >= CleanRun.ActsNeeded;
         var lacksActs = run.Options.Acts is not null && !await UntilUnlessFailed(HasActed, ActsLimit);
-        // The last of many instances may lack a quorum by design.
+        // Acts are required only in the first two stages. With more instances stopped, the program may lack its own quorum.
         if (lacksActs && _stages.Count <= 1)
             throw new StartRefusedException($"{WhyNoActs()} {run.Remaining[0].Output}");
         await run.NextSample();

@@ -6,12 +6,14 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
     /// <summary>The length of an outage in session timeouts. Libraries give their session up after one timeout, or after 4/3.</summary>
     private const double OutageTimeouts = 1.75;
 
-    /// <summary>ZooKeeper ends a session up to one tick late, and a tick is at most half a timeout by default.</summary>
+    /// <summary>
+    /// How many session timeouts to wait for an expiry. ZooKeeper is up to one tick late, by default at most half a timeout.
+    /// </summary>
     private const int ExpiryTimeouts = 2;
 
     private const int PatienceTimeouts = 5, PatienceWindows = 4, PatienceCycles = 6;
 
-    /// <summary>The second rewrite finds a watch that is set again only once.</summary>
+    /// <summary>Two rewrites are needed to catch a program that re-registers its watch only once.</summary>
     private const int Rewrites = 2;
 
     private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1), PatienceMin = TimeSpan.FromSeconds(15);
@@ -23,14 +25,14 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
 
     private RunLog Log => run.Log;
 
-    /// <summary>A time in which the holder surely acts, and a busy queue moves.</summary>
+    /// <summary>An interval long enough for the holder to act, and for a busy queue to advance.</summary>
     private TimeSpan Window => Longest(WindowMin, baseline.LongestPause * 2);
 
     /// <summary>How long the program may take to recover.</summary>
     private TimeSpan Patience =>
         Longest(PatienceMin, run.Timeout * PatienceTimeouts, Window * PatienceWindows, baseline.LongestCycle * PatienceCycles);
 
-    /// <summary>A time in which an instance surely starts, unless it waits for something.</summary>
+    /// <summary>An upper bound on an instance's startup time, unless it is blocked.</summary>
     private TimeSpan StartTime => baseline.LongestStart * 2 + run.Timeout;
 
     public async Task<RunResult> Perform(CancellationToken cancel)
@@ -38,7 +40,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         run.FaultAt = FaultAt;
         await run.Perform(Script, cancel);
         var findings = Log.Overlap is { } overlap ? [overlap] : _findings;
-        // A busy program has many events, and the relays of other runs must not wait for them.
+        // Summarizing many events is slow, so do it off the scheduler that all runs' relays share.
         var story = findings.Count > 0 ? await Task.Run(() => Story.Tell(Log.Events), cancel) : [];
         var output = run.Instances.Select(static instance => new InstanceOutput(instance.Number, instance.LastLines));
         return new(findings, story, _hasFault, Log.Disturbance)
@@ -107,7 +109,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             await run.Close(sessions);
     }
 
-    /// <summary>Returns when the fault and its effects at the server are over. Returns false if its place did not come.</summary>
+    /// <summary>Injects the fault, and waits for its server-side effects to settle. Returns false if it was never triggered.</summary>
     private async Task<bool> PlaceFault()
     {
         if (plan.Request is not null)
@@ -116,7 +118,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             await InjectAtRest();
         if (!_hasFault)
             return false;
-        // The end of a session that the program has given up can still make another instance the holder.
+        // Wait for abandoned sessions to expire, because an expiry can still make another instance the holder.
         await run.NextSample();
         await run.Until(() => run.Samples[^1].Ephemerals.All(static each => each.IsConnected), run.Timeout * ExpiryTimeouts);
         await run.Until(() => Log.Connected.IsSupersetOf(Numbers(run.Remaining)), Run.StartLimit);
@@ -149,7 +151,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         if (!await run.Until(() => run.Samples[^1].Ephemerals.All(each => each.Instance != victim.Number), Patience))
             Log.Disturb("a session did not expire");
 
-        // A stale holder shows only if it has the time to act after its successor.
+        // Wait for a successor to act. A stale holder is detected only if it acts after its successor.
         var others = Numbers(run.Remaining.Except([victim]));
         if (run.Options.Acts is not null && others.Count > 0)
             await run.Until(() => Log.LastAct(others) > began + run.Timeout, Patience);
@@ -158,7 +160,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         victim.Relay.EndSilence();
     }
 
-    /// <summary>Imitates the loss of the quorum. No session expires then, because only a leader ends sessions.</summary>
+    /// <summary>Simulates quorum loss. Sessions are kept alive, because a cluster without a leader does not expire them.</summary>
     private async Task Outage()
     {
         Hit(Numbers(run.Instances));
@@ -183,7 +185,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             instance.Relay.IsRefusing = false;
     }
 
-    /// <summary>Makes the data watches fire. No recovery is demanded, because a program may stop for good at such a signal.</summary>
+    /// <summary>Triggers the data watches. Recovery is not required, because a program may treat the event as a signal to stop.</summary>
     private async Task Rewrite()
     {
         if (!await Recovers())
@@ -201,7 +203,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         }
     }
 
-    /// <summary>The old sessions live until the new process has started, as they would with a timeout of the usual length.</summary>
+    /// <summary>Kills and restarts an instance. Its old sessions survive the startup, as they would with a realistic timeout.</summary>
     private async Task Restart(Instance victim)
     {
         Hit([victim.Number]);
@@ -231,7 +233,8 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         while (recovery.Verdict is null)
         {
             var sample = await run.NextSample();
-            // The time to recover counts from the end of a start. A program that never gets ready is still judged.
+            // The recovery timer restarts while an instance is starting. This is capped, so that one that never gets ready is still
+            // checked.
             var mayWarmUp = sample.At < began + Patience + StartTime;
             if (mayWarmUp && run.Remaining.Exists(static instance => instance.IsWarmingUp))
                 recovery = new(expected, Window, Patience);

@@ -5,7 +5,7 @@ namespace Quorate.Cli.Chaos;
 /// <summary>A TCP connection that carries ZooKeeper's frames.</summary>
 internal sealed class FrameSocket : IDisposable
 {
-    /// <summary>The first bytes of TLS and of a four-letter word read as a greater length.</summary>
+    /// <summary>Low enough to reject a TLS record or a four-letter word whose first bytes are read as a length.</summary>
     private const int FrameBytesMax = 256 << 20;
 
     private readonly Socket _socket;
@@ -48,7 +48,7 @@ internal sealed class FrameSocket : IDisposable
         return prefix;
     }
 
-    /// <summary>Reads the frame behind a prefix.</summary>
+    /// <summary>Reads the frame that follows a length prefix.</summary>
     /// <exception cref="InvalidDataException">The prefix is not the length of a frame.</exception>
     public async Task<byte[]> ReadFrame(byte[] prefix, CancellationToken cancel)
     {

@@ -10,7 +10,7 @@ internal sealed class Instance : IAsyncDisposable
 
     private static readonly TimeSpan ReapInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Processes of another user survive SIGKILL. The guard goes on trying, but the run does not wait for ever.</summary>
+    /// <summary>Bounds the wait after SIGKILL, which cannot be sent to another user's processes. The guard keeps trying.</summary>
     private static readonly TimeSpan KillLimit = TimeSpan.FromSeconds(30);
 
     private readonly ChaosOptions _options;
@@ -45,7 +45,7 @@ internal sealed class Instance : IAsyncDisposable
 
     public Relay Relay { get; }
 
-    /// <summary>Whether it has printed the line of --ready since its latest start.</summary>
+    /// <summary>Whether the instance has printed a line matching --ready since it last started.</summary>
     public bool IsReady { get; private set; }
 
     /// <summary>Whether it has exited, and waits for its restart.</summary>
@@ -72,7 +72,7 @@ internal sealed class Instance : IAsyncDisposable
         _guard = new(_command, _variables, _terminal.Device);
     }
 
-    /// <summary>Records what the program has printed so far. Several acts at once count as one.</summary>
+    /// <summary>Records the program's output so far. Several --acts lines in one call are recorded as a single act.</summary>
     public void ReadOutput()
     {
         var began = _log.Now;

@@ -3,10 +3,10 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>A process that is the parent of a program, and kills all its descendants when the program or a socket ends.</summary>
+/// <summary>A program's parent process, which kills all descendants when the program exits or the control socket closes.</summary>
 /// <remarks>
-/// The socket also ends when quorate chaos is killed. The guard has another process group and name, so that Ctrl-C and
-/// <c>pkill -9 quorate</c> miss it. It stays in the session, because Linux may give each session an equal share of the processors.
+/// The socket also closes when quorate chaos is killed. The guard has its own process group and name, so that Ctrl-C and <c>pkill -9
+/// quorate</c> miss it. It does not call setsid, because Linux may give each session an equal share of CPU time.
 /// </remarks>
 internal sealed class InstanceGuard : IDisposable
 {
@@ -41,7 +41,7 @@ internal sealed class InstanceGuard : IDisposable
     /// <summary>The exit code of the program, once <see cref="Reap"/> has seen that all its processes have ended.</summary>
     public int? ExitCode { get; private set; }
 
-    /// <summary>Is the guard process. Returns the exit code of the program.</summary>
+    /// <summary>The entry point of the guard process. Returns the program's exit code.</summary>
     public static int Run(string[] program)
     {
         _ = UnixProcess.EnterGroup(0, 0);
@@ -73,7 +73,7 @@ internal sealed class InstanceGuard : IDisposable
             ExitCode = code;
     }
 
-    /// <summary>Returns whether a thread of the program computes, or waits for a processor or a disk.</summary>
+    /// <summary>Returns whether any thread of the program is runnable or waiting for disk I/O.</summary>
     public bool IsBusy() => ExitCode is null && IsBusy(_id);
 
     /// <summary>Asks the guard to kill the program.</summary>

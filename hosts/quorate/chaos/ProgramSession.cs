@@ -21,7 +21,7 @@ internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout
 
     /// <summary>Changes the timeout that a ConnectRequest asks for.</summary>
     /// <returns>Whether the request is for an old session, and the timeout that the program has asked for.</returns>
-    /// <exception cref="InvalidDataException">The frame is no ConnectRequest.</exception>
+    /// <exception cref="InvalidDataException">The frame is not a ConnectRequest.</exception>
     public static (bool IsResumed, TimeSpan Asked) AskFor(TimeSpan timeout, byte[] request)
     {
         if (!ConnectRequest.TryRead(request, out var read))
@@ -31,7 +31,7 @@ internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout
         return (read.Session != SessionId.None, asked);
     }
 
-    /// <summary>Keeps the session from expiring until a task ends. Returns false if it or its connection has ended first.</summary>
+    /// <summary>Pings the session until a task completes. Returns false if the session or its connection is lost first.</summary>
     public Task<bool> KeepAlive(IPEndPoint server, Task until, CancellationToken cancel) => Attach(server, async socket =>
     {
         do

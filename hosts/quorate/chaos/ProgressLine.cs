@@ -2,7 +2,7 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>Shows the progress on the standard error: as one line that changes in a terminal, and now and then in a log.</summary>
+/// <summary>Shows progress on standard error: as one updating line on a terminal, or as periodic lines when redirected.</summary>
 internal sealed class ProgressLine : IDisposable
 {
     private const string Erase = "\r\e[K";

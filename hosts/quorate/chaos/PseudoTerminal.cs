@@ -2,13 +2,13 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>A terminal for the output of a program. Into a pipe, most programs would write their lines late and in blocks.</summary>
+/// <summary>A pseudo-terminal that captures a program's output. With a pipe, most programs would buffer their lines.</summary>
 internal sealed partial class PseudoTerminal : IDisposable
 {
     private const int ReadAndWrite = 2, NotControlling = 0x100, NonBlocking = 0x800, CloseOnExec = 0x80000;
     private const int LineBytesMax = 16 << 10;
 
-    /// <summary>A program that prints without a pause must not keep the reader for ever.</summary>
+    /// <summary>Bounds the reads per drain, so that a program that prints continuously cannot monopolize the reader.</summary>
     private const int ReadsMax = 64;
 
     private readonly SafeFileHandle _master;
@@ -24,7 +24,7 @@ internal sealed partial class PseudoTerminal : IDisposable
         Device = OpenOrThrow(_buffer, 0);
     }
 
-    /// <summary>The side of the program.</summary>
+    /// <summary>The slave device, which the program uses.</summary>
     public SafeFileHandle Device { get; }
 
     /// <summary>Passes on the complete lines that have been written, without colours. Returns false if more may be left.</summary>

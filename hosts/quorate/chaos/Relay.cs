@@ -27,7 +27,7 @@ internal interface IRelayOwner
     void Unsupported(string what);
 }
 
-/// <summary>The port of one instance. It moves frames between the program and the server, unless it is told to hold or lose them.</summary>
+/// <summary>A TCP proxy for one instance. It forwards frames between the program and the server, and can delay or drop them.</summary>
 internal sealed class Relay : IAsyncDisposable
 {
     private readonly int _instance;
@@ -46,7 +46,7 @@ internal sealed class Relay : IAsyncDisposable
     /// <param name="owner">The run.</param>
     /// <param name="server">The server.</param>
     /// <param name="chroot">The subtree of the run.</param>
-    /// <param name="timeout">The session timeout to ask for, in place of that of the program.</param>
+    /// <param name="timeout">The session timeout to request instead of the program's own.</param>
     public Relay(int instance, IRelayOwner owner, IPEndPoint server, Chroot chroot, TimeSpan timeout)
     {
         _instance = instance;
@@ -73,7 +73,7 @@ internal sealed class Relay : IAsyncDisposable
 
     public bool IsConnected(long session) => _links.Keys.Any(link => link.Session == session);
 
-    /// <summary>Holds back all frames and the ends of connections, in both directions.</summary>
+    /// <summary>Starts a simulated partition: holds back all frames and connection closes, in both directions.</summary>
     public void BeginSilence()
     {
         _silence = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -128,12 +128,12 @@ internal sealed class Relay : IAsyncDisposable
 
     private async Task Serve(Link link)
     {
-        await Task.Yield();   // so that the link is listed before it ends
+        await Task.Yield();   // so that the caller adds the link to _links before it is removed below
         await link.Run();
         _links.Remove(link);
     }
 
-    /// <summary>A connection of the program, and the relay's connection to the server for it.</summary>
+    /// <summary>One proxied connection: the socket from the program, and the matching socket to the server.</summary>
     private sealed class Link(Relay relay, FrameSocket client) : IDisposable
     {
         private readonly List<(Request Request, long SentAt, bool LosesReply)> _pending = [];
@@ -141,7 +141,7 @@ internal sealed class Relay : IAsyncDisposable
         private long _session;
         private bool _isClosed;
 
-        /// <summary>The session that the link carries; null before the handshake, during a silence, and after the end.</summary>
+        /// <summary>The link's session; null before the handshake, during a silence, and once the link is closed.</summary>
         public long? Session { get; private set; }
 
         public HashSet<PathWatch> Watches { get; } = [];
@@ -268,7 +268,7 @@ internal sealed class Relay : IAsyncDisposable
             }
             Record(new RunEvent.Sent(request));
             _pending.Add((request, Stopwatch.GetTimestamp(), fault == FaultType.LostReply));
-            // The events for restored watches come before the reply, and end some of them.
+            // Record restored watches now, because their events can arrive before the reply and must be able to remove them.
             if (request.Op is OpCode.SetWatches or OpCode.SetWatches2)
                 Watches.UnionWith(request.Watches);
             return true;
@@ -308,10 +308,10 @@ internal sealed class Relay : IAsyncDisposable
         {
             var index = _pending.FindIndex(each => each.Request.Xid == xid);
             if (index < 0)
-                return frame;   // to a ping or a login
+                return frame;   // replies to pings and auth requests are not tracked
             var (request, sentAt, isLost) = _pending[index];
             _pending.RemoveAt(index);
-            if (Session is not null)   // or a silence has held the reply back
+            if (Session is not null)   // otherwise the delay may come from an injected silence, not from the server
                 relay._owner.ServerTook(Stopwatch.GetElapsedTime(sentAt));
             var (reply, translated) = relay._chroot.Leave(frame, request.Op);
             if (request.Op == OpCode.CloseSession)

@@ -1,21 +1,21 @@
 namespace Quorate.Cli.Chaos;
 
 /// <summary>The instances of one run, with their relays and their subtree. It watches them while a script acts on them.</summary>
-/// <remarks>A script starts the instances in turn, and stops all but one in turn. So each must show that it can still take over.</remarks>
+/// <remarks>A script starts the instances one by one, and then stops all but the last, so each must show that it can take over.</remarks>
 internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 {
-    /// <summary>The longest wait for an instance to start. A JVM can take half of it on a busy machine.</summary>
+    /// <summary>The longest wait for an instance to start. A JVM can take 30 s on a busy machine.</summary>
     public static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
 
-    /// <summary>The instances are at rest when they have been idle for so long since their last new kind of request.</summary>
+    /// <summary>How long the instances must be idle, after their last new kind of request, to count as quiet.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>A program that always computes, or always uses new paths, never comes to rest.</summary>
+    /// <summary>Bounds the wait for a program that never becomes quiet, because it is always busy or keeps using new paths.</summary>
     private static readonly TimeSpan QuietLimit = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20), SampleInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A client has a third of its session timeout to spare. A delay of half of that disturbs a run.</summary>
+    /// <summary>A delay above a sixth of the session timeout invalidates a run. That is half of the slack that a client has.</summary>
     private const int TimeoutsPerDelay = 6;
 
     private readonly List<Instance> _instances = [];
@@ -36,7 +36,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 
     public IReadOnlyList<Sample> Samples => _samples;
 
-    /// <summary>Ends the waits of the script.</summary>
+    /// <summary>Canceled when the run is over, to abort the script's waits.</summary>
     public CancellationToken Ending { get; private set; }
 
     /// <summary>Decides which request gets a fault; null in a clean run.</summary>
@@ -48,7 +48,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
     /// <summary>The longest session timeout that the program has asked for.</summary>
     public TimeSpan AskedTimeout { get; private set; }
 
-    /// <summary>Whether an instance has not connected yet, and uses a processor.</summary>
+    /// <summary>Whether some instance is busy and has not connected yet.</summary>
     public bool IsStarting() => _instances.Exists(instance => !Log.Connected.Contains(instance.Number) && instance.IsBusy());
 
     /// <summary>Runs a script until it ends, two instances act at once, or the run is disturbed. Then cleans up.</summary>
@@ -94,7 +94,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         return true;
     }
 
-    /// <summary>Waits for a sample that is taken from now on.</summary>
+    /// <summary>Waits for the first sample that is taken after this call.</summary>
     public async Task<Sample> NextSample()
     {
         var asked = Log.Now;
@@ -119,8 +119,8 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         }
     }
 
-    /// <summary>Kills an instance for good. Returns its sessions, which live on.</summary>
-    /// <param name="calm">For how long the instances have been at rest. The one that was in charge during that time is chosen.</param>
+    /// <summary>Permanently kills the instance that appears to be the holder. Returns its sessions, which are still open.</summary>
+    /// <param name="calm">How far back to look for the holder: the instance that acted, or else kept the oldest ephemeral.</param>
     public async Task<List<ProgramSession>> KillHolder(TimeSpan calm)
     {
         var since = Log.Now - calm;
@@ -136,7 +136,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         return [.. holder.Relay.Sessions.Values];
     }
 
-    /// <summary>Closes sessions, which spares the wait for their timeout.</summary>
+    /// <summary>Closes sessions, to avoid waiting for them to expire.</summary>
     public async Task Close(List<ProgramSession> sessions)
     {
         foreach (var session in sessions)
@@ -191,7 +191,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            // One of the tasks has ended the others.
+            // The first task to finish caused the others to be canceled.
         }
         finally
         {
@@ -201,7 +201,9 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         }
     }
 
-    /// <summary>Follows the processes and the machine. Returns when the rest of the run could change nothing.</summary>
+    /// <summary>
+    /// Polls the instances, and detects timer delays. Returns once an overlap, a disturbance or an unsupported request decides the run.
+    /// </summary>
     private async Task Supervise()
     {
         while (Log.Overlap is null && Log.Disturbance is null && _unsupported is null)

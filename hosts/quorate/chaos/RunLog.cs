@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The clock and the events of a run, and what follows from them directly.</summary>
+/// <summary>A run's clock and events, and the state derived from those events.</summary>
 internal sealed class RunLog
 {
     private readonly long _began = Stopwatch.GetTimestamp();
@@ -14,7 +14,7 @@ internal sealed class RunLog
 
     public Finding? Overlap => _overlaps.Finding;
 
-    /// <summary>The instances that have been stopped for good. Their number is the stage.</summary>
+    /// <summary>The permanently stopped instances. Their count is the current stage number.</summary>
     public HashSet<int> Stopped { get; } = [];
 
     /// <summary>The instances that have connected since their latest start.</summary>
@@ -25,13 +25,13 @@ internal sealed class RunLog
 
     public HashSet<RequestPoint> Points { get; } = [];
 
-    /// <summary>When an instance has last connected for the first time, or sent a new kind of request.</summary>
+    /// <summary>The last time an instance first connected, sent a new kind of request, or was permanently stopped.</summary>
     public TimeSpan LastNews { get; private set; }
 
     /// <summary>The parents below which the program has tried to create ephemerals.</summary>
     public HashSet<string> EphemeralParents { get; } = [];
 
-    /// <summary>For the shape of a parent, when an ephemeral was last created there.</summary>
+    /// <summary>When an ephemeral was last created under each parent, keyed by path pattern (see <see cref="Shapes"/>).</summary>
     public Dictionary<string, TimeSpan> LastEntries { get; } = [];
 
     public SpentWatches SpentWatches { get; } = new();
@@ -45,7 +45,7 @@ internal sealed class RunLog
     /// <summary>Whether further events are ignored, because the verdict is in.</summary>
     public bool IsClosed { get; set; }
 
-    /// <summary>Returns when one of some instances has last acted; null if none has.</summary>
+    /// <summary>Returns the time of the latest act by any of the given instances; null if none has acted.</summary>
     public TimeSpan? LastAct(IEnumerable<int> instances) =>
         instances.Where(_lastActs.ContainsKey).Max(instance => (TimeSpan?)_lastActs[instance]);
 

@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The subtree of one run, and a session that looks at it without passing a relay.</summary>
+/// <summary>One run's subtree, and a session that inspects it directly, bypassing the relays.</summary>
 /// <remarks>It logs in as the program does, so that it can read and remove znodes that the program has protected.</remarks>
 internal sealed class Subtree(QuorateSession client, string root) : IAsyncDisposable
 {
@@ -77,7 +77,7 @@ internal sealed class Subtree(QuorateSession client, string root) : IAsyncDispos
     }
 
     /// <summary>Removes the subtree, and closes the session.</summary>
-    /// <remarks>What cannot be removed stays. The sweep reports that, because the parent of all subtrees is not empty then.</remarks>
+    /// <remarks>Failures are ignored here. Leftover znodes are reported later, when deleting the parent of all subtrees fails.</remarks>
     public async ValueTask DisposeAsync()
     {
         try

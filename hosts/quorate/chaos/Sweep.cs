@@ -1,12 +1,12 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>All runs of one command: the clean ones, and then those of each plan. They mostly wait, so several run side by side.</summary>
+/// <summary>All runs of one command: the fault-free runs, then each plan's runs. They mostly wait, so they run in parallel.</summary>
 internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine progress)
 {
-    /// <summary>The second clean run shows what in the first one was chance.</summary>
+    /// <summary>Two fault-free runs are compared to filter out incidental behavior.</summary>
     private const int CleanRuns = 2;
 
-    /// <summary>The least and the most time between two starts. Programs compute most while they start.</summary>
+    /// <summary>Bounds on the delay between starting two runs. Starts are staggered, because startup uses the most CPU.</summary>
     private static readonly TimeSpan PaceMin = TimeSpan.FromMilliseconds(300), PaceMax = TimeSpan.FromSeconds(20);
 
     private readonly List<Run> _running = [];
@@ -69,7 +69,7 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
                 $"--skip '{plan}' does not match any plan for this program."));
     }
 
-    /// <summary>Runs tasks side by side. The failure of one ends the others, and is thrown when all have cleaned up.</summary>
+    /// <summary>Runs tasks in parallel. A failure cancels the others, and is rethrown once all have cleaned up.</summary>
     private static async Task SideBySide(int count, Func<CancellationToken, Task> start, CancellationToken cancel)
     {
         using var failed = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -90,7 +90,7 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
     private async Task AddCleanRun(CancellationToken cancel)
     {
         var record = await RunClean(TimeSpan.Zero, cancel);
-        // Otherwise the faults would come before the program has anything to lose, and all plans would pass.
+        // Rerun with a warm-up. Otherwise faults would precede the program's ephemerals and watches, and every plan would pass.
         if (record?.MayHaveStartedLate() == true)
             record = await RunClean(record.ObservedTime, cancel);
         if (record is not null)

@@ -4,10 +4,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>What the runs of a sweep share: a server, a znode and a temporary folder. Each run gets a part of the last two.</summary>
+/// <summary>The server, root znode and temporary directory that all runs share. Each run gets a subtree and a subdirectory.</summary>
 internal sealed class Testbed : IAsyncDisposable
 {
-    /// <summary>The ports for {port}. Linux gives higher ones to outgoing connections, which could take them before the program.</summary>
+    /// <summary>The range for {port}. It is below Linux's ephemeral ports, so an outgoing connection cannot take one first.</summary>
     private const int FirstPort = 20_000, Ports = 12_000;
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-chaos-");
@@ -65,7 +65,7 @@ internal sealed class Testbed : IAsyncDisposable
     /// <summary>Creates a folder, and returns its full path.</summary>
     public static Task<string> Create(string folder) => OnOwnThread(() => Directory.CreateDirectory(folder).FullName);
 
-    /// <summary>Removes a folder. One in which the program has protected files stays.</summary>
+    /// <summary>Deletes a directory. Ignores failures, for example if the program made its files undeletable.</summary>
     public static Task Remove(string folder) => OnOwnThread(() => DiskErrors.ReadOr(false, () =>
     {
         Directory.Delete(folder, recursive: true);
@@ -88,14 +88,16 @@ internal sealed class Testbed : IAsyncDisposable
         await Remove(_folder.FullName);
     }
 
-    /// <summary>A busy disk must block neither the scheduler of the relays nor the thread pool on which that runs.</summary>
+    /// <summary>
+    /// Runs file I/O on a dedicated thread, so that a slow disk blocks neither the relays' scheduler nor the thread pool.
+    /// </summary>
     private static Task<T> OnOwnThread<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private static async Task<IPEndPoint> Find(DnsEndPoint upstream, CancellationToken cancel)
     {
         var addresses = await Dns.GetHostAddressesAsync(upstream.Host, cancel);
-        // localhost often has both kinds of address, and a server only the older one.
+        // Prefer IPv4: localhost often resolves to both families, while the server listens only on IPv4.
         return new(addresses.MinBy(static address => address.AddressFamily != AddressFamily.InterNetwork)!, upstream.Port);
     }
 

@@ -3,7 +3,7 @@ namespace Quorate.Cli.Data;
 /// <summary>Creates the missing ancestors of a znode in the same transaction as the znode, so that a refusal leaves none behind.</summary>
 internal static class Ancestors
 {
-    /// <summary>How often the ancestors are read because other clients have created or deleted some.</summary>
+    /// <summary>The maximum number of attempts when other clients concurrently create or delete ancestors.</summary>
     private const int AttemptsMax = 10;
 
     /// <summary>Commits the missing ancestors of a path and the operations that follow them. Returns the last result.</summary>

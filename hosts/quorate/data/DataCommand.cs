@@ -24,7 +24,7 @@ internal static class DataCommand
 
     /// <summary>Creates a command.</summary>
     /// <param name="name">The name.</param>
-    /// <param name="description">The description. Its first sentence stands in the list of all commands.</param>
+    /// <param name="description">The description. Its first sentence appears in the command list.</param>
     /// <param name="symbols">The arguments and options, besides those of the session.</param>
     /// <param name="run">The work.</param>
     public static Command Create(
@@ -67,7 +67,7 @@ internal static class DataCommand
 
     private static int Fail(Exception failure, bool hasSession, string? changes)
     {
-        // A user knows nothing of the transactions of a command, and "none was carried out" holds only for the last of them.
+        // Report the underlying error. Transactions are an internal detail, and "none was carried out" is true only of the last one.
         var reason = (failure is TransactionFailedException transaction ? transaction.Error : failure).Reason();
         if (changes is not null)
             return CommandLines.Fail($"{reason} Before it stopped, the command {changes}.", Failed);

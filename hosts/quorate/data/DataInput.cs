@@ -6,7 +6,7 @@ internal sealed class DataInput
     /// <summary>A little less than the default of jute.maxbuffer.</summary>
     private const int UsualRequestBytes = 1_000_000;
 
-    /// <summary>What setData has beside its path and its data, and exists has not: a length and a version, less a flag.</summary>
+    /// <summary>How much more overhead setData has than exists: a data length and a version (8 bytes), minus the watch flag.</summary>
     private const int SetDataExtraBytes = 7;
 
     private readonly Argument<string?> _text = new("DATA")
@@ -20,10 +20,10 @@ internal sealed class DataInput
     /// <summary>The argument and the option.</summary>
     public Symbol[] Symbols => [_text, _file];
 
-    /// <summary>Refuses data that are too long for the server.</summary>
+    /// <summary>Rejects data that is too large for the server.</summary>
     /// <remarks>
-    /// A server does not tell its jute.maxbuffer. It closes the connection of a longer request, and the outcome of a write would then be
-    /// unknown. So a read of the same length goes first.
+    /// A server does not advertise its jute.maxbuffer. It just closes the connection on a larger request, which would leave a write's
+    /// outcome unknown. So this probes the limit with a read of the same size.
     /// </remarks>
     public static async Task CheckLength(QuorateSession client, string path, byte[] data, CancellationToken cancel)
     {
@@ -42,18 +42,18 @@ internal sealed class DataInput
         }
         catch (QuorateException)
         {
-            // The write meets the same refusal, and its message has the right path.
+            // The write will fail with the same error, and its message will show the real path.
         }
     }
 
-    /// <summary>Reads the data; null if none are given.</summary>
+    /// <summary>Reads the data; null if none was given.</summary>
     public async ValueTask<byte[]?> ReadAsync(ParseResult parsed, CancellationToken cancel)
     {
         var text = parsed.GetValue(_text);
         var file = parsed.GetValue(_file);
         if (text is not null && file is not null)
             throw new StartRefusedException("DATA and --file are mutually exclusive.");
-        if (file is null && (text is not "-" || SessionOptions.Shared is not null))   // the input of a shell has its commands
+        if (file is null && (text is not "-" || SessionOptions.Shared is not null))   // in the shell, stdin carries commands
             return text is null ? null : Encoding.UTF8.GetBytes(text);
         try
         {

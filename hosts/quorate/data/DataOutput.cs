@@ -6,7 +6,7 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     private readonly Stream _stream = Console.OpenStandardOutput();
     private readonly ArrayBufferWriter<byte> _line = new();
 
-    /// <summary>Whether programs read the output.</summary>
+    /// <summary>Whether the output is JSON instead of text.</summary>
     public bool IsJson => isJson;
 
     /// <summary>What the command has changed so far, as in "deleted 500 znodes"; null if nothing. A failure reports it.</summary>
@@ -27,7 +27,7 @@ internal sealed class DataOutput(bool isJson) : IDisposable
             Line(string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
     }
 
-    /// <summary>Writes data as they are; on a terminal and in quorate shell, like <see cref="DataLine"/>.</summary>
+    /// <summary>Writes raw bytes if the output is redirected. On a terminal and in quorate shell, uses <see cref="DataLine"/>.</summary>
     public void Data(byte[] data)
     {
         if (Console.IsOutputRedirected && SessionOptions.Shared is null)
@@ -36,7 +36,7 @@ internal sealed class DataOutput(bool isJson) : IDisposable
             DataLine(data);
     }
 
-    /// <summary>Writes data as text with control characters escaped, and a line break if they do not end with one.</summary>
+    /// <summary>Writes data as text, escaping control characters and adding a final line break if it is missing.</summary>
     public void DataLine(byte[] data)
     {
         Write(Encoding.UTF8.GetBytes(PrintableText.Escape(Encoding.UTF8.GetString(data), keepsLines: true)));
@@ -67,14 +67,14 @@ internal sealed class DataOutput(bool isJson) : IDisposable
             Line(text);
     }
 
-    /// <summary>Writes a result about a znode. Programs get its path and its Stat.</summary>
+    /// <summary>Writes a result about a znode. The JSON form has its path and its Stat.</summary>
     public void Result(string text, string path, Stat stat) => Result(text, json =>
     {
         json.WriteString("path", path);
         StatMember(json, stat);
     });
 
-    /// <summary>Writes data as a JSON member: <c>data</c> if they are UTF-8 text, else <c>dataBase64</c>.</summary>
+    /// <summary>Writes data as a JSON member: <c>data</c> if it is valid UTF-8, else <c>dataBase64</c>.</summary>
     public static void DataMember(Utf8JsonWriter json, byte[] data)
     {
         if (System.Text.Unicode.Utf8.IsValid(data))

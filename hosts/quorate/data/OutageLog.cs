@@ -3,7 +3,7 @@ namespace Quorate.Cli.Data;
 /// <summary>The lines that a long-running command logs about an outage: its start, ever rarer reminders, and the recovery.</summary>
 internal sealed class OutageLog
 {
-    /// <summary>A failover takes less time, and is not worth a line.</summary>
+    /// <summary>Shorter outages, such as an ordinary failover, are not logged.</summary>
     private static readonly TimeSpan Tolerated = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan ReminderMin = TimeSpan.FromMinutes(1), ReminderMax = TimeSpan.FromHours(1);

@@ -8,7 +8,7 @@ internal sealed class SessionOptions
     private const string LocalServer = "127.0.0.1:2181";
     private const int WaitSeconds = 10;
 
-    /// <summary>Enough for the list of millions of leaked znodes. The first bytes of TLS or HTTP still read as a greater length.</summary>
+    /// <summary>Large enough to list millions of leaked znodes, yet small enough to reject TLS or HTTP bytes read as a length.</summary>
     private const int ReplyBytesMax = 256 << 20;
 
     private readonly Option<string> _server = new("--server", "-s")
@@ -60,7 +60,9 @@ internal sealed class SessionOptions
     /// <summary>Whether an option, with or without its value, chooses the servers, TLS or an identity.</summary>
     public static bool SelectsSession(string option) => Regex.IsMatch(option, "^--(server|dir|auth|tls(-ca|-cert|-key)?)(=|$)");
 
-    /// <summary>Returns the first such option that was given to a command with a session; null if there is none.</summary>
+    /// <summary>
+    /// Returns the first explicit option that matches <see cref="SelectsSession"/>; null if none, or if the command opens no session.
+    /// </summary>
     public static string? FindGiven(ParseResult parsed)
     {
         var options = parsed.CommandResult.Command.Options;
@@ -74,9 +76,9 @@ internal sealed class SessionOptions
     /// <exception cref="ArgumentException">A file for TLS cannot be used, or a credential is malformed.</exception>
     public QuorateOptions OptionsOf(ParseResult parsed) => new()
     {
-        ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // not the variable's chroot
+        ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // omit QUORATE_SERVER's chroot
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
-        MaxRequestBytes = Limits.FrameBytesMax,   // the servers decide: see DataInput
+        MaxRequestBytes = Limits.FrameBytesMax,   // leave the size limit to the servers: see DataInput
         MaxReplyBytes = ReplyBytesMax,
         OtherCredentials = CredentialsOf(parsed),
         Tls = TlsOf(parsed),
@@ -114,7 +116,7 @@ internal sealed class SessionOptions
         var authority = parsed.GetValue(_authority);
         var certificate = parsed.GetValue(_certificate);
         var key = parsed.GetValue(_key);
-        Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);   // the environment can name them, too
+        Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);   // also covers paths from environment variables
         if (certificate is null && key is not null)
             throw new ArgumentException($"The key '{key}' has no certificate. Specify one with --tls-cert.");
         var usesTls = (authority ?? certificate) is not null || parsed.GetValue(_tls);

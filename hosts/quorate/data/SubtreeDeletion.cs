@@ -2,9 +2,9 @@ namespace Quorate.Cli.Data;
 
 /// <summary>The deletion of a znode with everything below it.</summary>
 /// <remarks>
-/// A small subtree is deleted in one transaction. A large subtree needs several, so the server is first asked whether it would refuse
-/// any of them. After that, only another client or a failure can stop the deletion halfway. A huge subtree is read, checked
-/// and deleted in portions, because neither a reply nor the memory beside a full server could hold all its names.
+/// A small subtree is deleted in one transaction. A large subtree needs several, so a dry run first checks that the server would accept
+/// them all. After that, only another client or a failure can stop the deletion halfway. A huge subtree is read, checked and deleted in
+/// portions, because its names would fit neither in one reply nor in the memory left on a full server's host.
 /// </remarks>
 internal sealed class SubtreeDeletion(QuorateSession client, string root, int version, DataOutput output, CancellationToken cancel)
 {
@@ -13,7 +13,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
     private const int RequestsAtOnce = 256;
     private const int DeletesPerProgressLine = 10_000;
 
-    /// <summary>How often the subtree is read because other clients have created or deleted znodes in it.</summary>
+    /// <summary>The maximum number of attempts when other clients concurrently modify the subtree.</summary>
     private const int AttemptsMax = 10;
 
     private int _deleted;
@@ -37,11 +37,11 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
             }
             catch (NoNodeException) when (_deleted > 0)
             {
-                return _deleted;   // another client has deleted the rest, or the server an empty container
+                return _deleted;   // another client deleted the rest, or the server removed the emptied container
             }
     }
 
-    /// <summary>Reads and deletes as much as a portion holds. Returns whether that was all.</summary>
+    /// <summary>Reads and deletes the next portion. Returns whether the whole subtree is now deleted.</summary>
     private async Task<bool> DeletePortion()
     {
         var portion = new Portion();
@@ -114,7 +114,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
             yield return batch;
     }
 
-    /// <summary>The permission to delete a znode comes from the ACL of its parent, so one trial for each parent is enough.</summary>
+    /// <summary>Dry-runs one delete per parent, which is enough because delete permission comes from the parent's ACL.</summary>
     private async Task CheckVersionAndPermissions(List<string> paths)
     {
         var trials = Enumerable.Reverse(paths).DistinctBy(static path => path[..path.LastIndexOf('/')]);
@@ -126,7 +126,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         }
     }
 
-    /// <summary>Throws what the server has against a delete. The transaction changes nothing: no znode can be deleted twice.</summary>
+    /// <summary>Dry-runs a delete, and throws if it is rejected. Deleting the znode twice ensures that the transaction aborts.</summary>
     private async Task CheckDelete(string path)
     {
         try
@@ -135,7 +135,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         }
         catch (TransactionFailedException e) when (e.Code is ErrorCode.NotEmpty or ErrorCode.NoNode)
         {
-            // The server looks for these errors only after the permission.
+            // The server checks permissions before these conditions, so the delete is permitted.
         }
     }
 

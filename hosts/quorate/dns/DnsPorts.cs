@@ -20,7 +20,7 @@ internal sealed class DnsPorts : IDisposable
     public DnsPorts(IPEndPoint address, DnsResponder responder)
     {
         _responder = responder;
-        _tcp = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);   // only then does .NET set SO_REUSEADDR for a restart
+        _tcp = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);   // .NET sets SO_REUSEADDR only with an explicit Tcp
         _udp = new(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         if (address.Address.Equals(IPAddress.IPv6Any))
             _tcp.DualMode = _udp.DualMode = true;
@@ -92,12 +92,12 @@ internal sealed class DnsPorts : IDisposable
                 if (await _responder.Respond(query, isDatagram: false) is not { } response)
                     return;
                 await stream.WriteAsync(response.ToArraySegment(includeLengthHeader: true), idle.Token);
-                await Task.Yield();   // A client that never stops sending must not keep the thread that accepts or polls.
+                await Task.Yield();   // A client that never stops sending must not monopolize the accepting or polling thread.
             }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            // The client has gone, was idle, or has had to make room.
+            // The client disconnected, timed out, or was evicted.
         }
         finally
         {
@@ -106,7 +106,9 @@ internal sealed class DnsPorts : IDisposable
         }
     }
 
-    /// <summary>Returns the connection that must make room, if any. So idle connections cannot lock other clients out.</summary>
+    /// <summary>
+    /// Marks a connection as most recently used. Above the limit, returns the one to evict, so that idle clients cannot lock others out.
+    /// </summary>
     private Socket? MarkAsActive(Socket connection)
     {
         lock (_connections)

@@ -27,7 +27,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     /// <summary>The last offset to which a compressed name can point.</summary>
     private const int PointerMax = 0x3fff;
 
-    /// <summary>Nobody may keep an answer, not even a negative one: an instance drains for only a few seconds.</summary>
+    /// <summary>Disables caching, including negative caching, because an instance drains for only a few seconds.</summary>
     private const int Ttl = 0;
 
     /// <summary>HAProxy divides the weight of an SRV record by this number, and rounds up.</summary>
@@ -35,10 +35,10 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
 
     private readonly HostAddresses _hosts = new();
 
-    /// <summary>Returns the response; null if the bytes deserve none.</summary>
+    /// <summary>Returns the response; null if the message must be ignored.</summary>
     public async Task<DnsRawPackage?> Respond(byte[] bytes, bool isDatagram)
     {
-        // Two servers that answered responses would keep each other busy for ever.
+        // Ignore responses (QR bit set). Otherwise two servers could reply to each other forever.
         if (bytes.Length < HeaderLength || (bytes[2] & 0x80) != 0)
             return null;
         var query = Parse(bytes);
@@ -62,14 +62,14 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         return Fit(response, isDatagram ? Math.Clamp(accepted, DatagramMin, DatagramMax) : ushort.MaxValue);
     }
 
-    /// <summary>Returns a query with one question; null for all other bytes.</summary>
+    /// <summary>Parses a query with exactly one question. Returns null for anything else.</summary>
     private static DnsMessage? Parse(byte[] bytes)
     {
         if (bytes.Length > QueryMax || bytes is not [_, _, _, _, 0, 1, 0, 0, 0, <= 1, 0, <= 2, ..])
             return null;
         try
         {
-            // The name is sent back, and the library cannot write all that it reads: long labels, and bytes beyond ASCII.
+            // The response echoes the name, and the library parses names that it cannot encode: overlong labels and non-ASCII bytes.
             var query = DnsMessage.Parse(WithoutRecordData(bytes));
             var labels = query.Questions[0].Name.Labels;
             var isTooLong = labels.Sum(static label => label.Length + 1) >= NameMax || labels.Any(static label => label.Length > LabelMax);
@@ -84,7 +84,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         }
     }
 
-    /// <summary>Returns all that a response depends on: the header, the question, and an OPT record without its options.</summary>
+    /// <summary>Strips a query down to what the response needs: the header, the question, and an OPT record without options.</summary>
     /// <remarks>The library expands each compressed name in a record, so a few kilobytes of pointers would cost it a second.</remarks>
     private static byte[] WithoutRecordData(ReadOnlySpan<byte> query)
     {
@@ -133,7 +133,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         if (code == ReturnCode.ServerFailure)
             return code;
 
-        // Most programs use the first record, and a truncated response has only the first ones.
+        // Shuffle to spread load: most clients use the first record, and truncation keeps only the first ones.
         var targets = await Task.WhenAll(found.Shuffle()
             .Where(static target => AddressOf(target.Host) is not null || DnsZone.IsName(target.Host.TrimEnd('.')))
             .Select(Resolve));
@@ -157,9 +157,9 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     private async Task<ResolvedTarget> Resolve(DnsTarget target)
     {
         IPAddress[] addresses = AddressOf(target.Host) is { } literal ? [literal] : await _hosts.Of(target.Host);
-        // An SRV record stands for one instance, so it names one address: IPv4 if there is any, and always the same.
+        // An SRV record represents one instance, so it points to one address. Sorting prefers IPv4, and keeps the choice stable.
         var ordered = addresses.OrderBy(static it => it.AddressFamily).ThenBy(static it => it.ToString(), StringComparer.Ordinal).ToArray();
-        // Callers ask this server for the target of an SRV record, and would be refused a host name.
+        // Clients resolve SRV targets through this server, which refuses names outside .quorate. So encode the address as a name.
         var name = ordered is [var first, ..] ? DnsZone.NameOf(first) : NameOf(target.Host);
         return new(name, ordered, target.Port, target.Weight);
     }
@@ -187,7 +187,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     private static DnsRecordBase RecordOf(DomainName name, IPAddress address) =>
         address.AddressFamily == AddressFamily.InterNetwork ? new ARecord(name, Ttl, address) : new AaaaRecord(name, Ttl, address);
 
-    /// <summary>Encodes a response in at most so many bytes. It gives up the additional addresses first, and then answers.</summary>
+    /// <summary>Encodes a response within a size limit. Drops additional records first, and then answers.</summary>
     private static DnsRawPackage Fit(DnsMessage response, int lengthMax)
     {
         KeepAnswers(lengthMax / RecordLengthMin);
@@ -207,7 +207,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         }
     }
 
-    // The library offers its encoder only inside its own server, which has no limit on connections and answers responses.
+    // The library exposes its encoder only through its own server, which has no connection limit and replies to responses.
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern DnsRawPackage Encode(DnsMessageBase message);
 

@@ -3,20 +3,20 @@ using ARSoft.Tools.Net.Dns;
 
 namespace Quorate.Cli.NameServer;
 
-/// <summary>A host and a port behind a name.</summary>
+/// <summary>A host and port that a name resolves to.</summary>
 /// <param name="Host">An IP address or a host name.</param>
 /// <param name="Port">The port; negative if there is none.</param>
-/// <param name="Weight">The share of the calls.</param>
+/// <param name="Weight">The load-balancing weight.</param>
 internal readonly record struct DnsTarget(string Host, int Port = -1, int Weight = 1);
 
-/// <summary>The meaning of the names below .quorate.</summary>
+/// <summary>Resolves names in the .quorate zone.</summary>
 internal sealed partial class DnsZone(ServiceDirectory directory)
 {
     private const string Addresses = "addr", Tcp = "_tcp";
 
     public static DomainName Origin { get; } = new(["quorate"]);
 
-    /// <summary>Whether a text can be sent as a name. DNS allows more, but resolvers do not.</summary>
+    /// <summary>Whether text is a valid host name. DNS allows more characters, but resolvers do not.</summary>
     public static bool IsName(string text) => text.Length <= 253 && Name().IsMatch(text);
 
     /// <summary>Returns the name that stands for an IP address. The target of an SRV record must be a name.</summary>
@@ -45,12 +45,12 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
             [['_', .. var port], Tcp, .. var service] => (string.Join('.', service), port), // as in Kubernetes
             _ => (string.Join('.', labels), (string?)null),
         };
-        // Of names that differ only in case, the last in ordinal order is the one in lower case.
+        // If several names differ only in case, prefer the lowercase one, which sorts last.
         if (names.Spellings(wanted).LastOrDefault() is { } found)
             return await read(found) is { } instances
                 ? (ReturnCode.NoError, instances.SelectMany(instance => TargetsOf(instance, endpoint)))
                 : (ReturnCode.ServerFailure, []);
-        // NXDOMAIN denies all names below (RFC 8020), and some resolvers ask for one label after the other.
+        // NXDOMAIN also denies all subdomains (RFC 8020), and some resolvers query label by label. So a parent name gets NOERROR.
         var isParent = labels[0] == Tcp || names.IsParent(wanted);
         return (isParent ? ReturnCode.NoError : ReturnCode.NxDomain, []);
     }
@@ -60,7 +60,7 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
         .Take(1)
         .Select(some => new DnsTarget(
             some.Uri.Host == "localhost" ? "127.0.0.1" : some.Uri.DnsSafeHost, some.Uri.Port,
-            Math.Max(1, instance.Weight)));   // without a weight it is listed as a last resort, and HAProxy would not call it
+            Math.Max(1, instance.Weight)));   // an instance with weight 0 is listed as a last resort, but HAProxy would never call it
 
     private static IPAddress? AddressOf(string hex)
     {

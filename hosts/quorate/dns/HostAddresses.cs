@@ -2,14 +2,14 @@ namespace Quorate.Cli.NameServer;
 
 /// <summary>The addresses of the host names that instances have registered, from the resolver of this machine.</summary>
 /// <remarks>
-/// A name has one lookup at a time, and its result is used for a while, also if it has failed. So callers cannot multiply the queries to
-/// other name servers, and a name that leads back to this one causes no endless loop.
+/// Each name has at most one lookup in flight, and results are cached briefly, including failures. So clients cannot amplify queries to
+/// upstream name servers, and a name that resolves through this server cannot cause an endless loop.
 /// </remarks>
 internal sealed class HostAddresses
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5), UnusedMax = TimeSpan.FromMinutes(10);
 
-    /// <summary>How long after the start of a lookup callers wait for it. After that they get the former addresses.</summary>
+    /// <summary>How long callers wait, counted from the start of a lookup. After that they get the previous addresses.</summary>
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromMilliseconds(400);
 
     private static readonly SemaphoreSlim Threads = new(32);
@@ -55,12 +55,12 @@ internal sealed class HostAddresses
         await Threads.WaitAsync();
         try
         {
-            // A dead name server would block the threads of the pool, which answer all other queries.
+            // Use a dedicated thread. An unresponsive name server would otherwise block the pool threads that answer all queries.
             return await Task.Factory.StartNew(() => Resolve(host), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
         catch (SocketException e)
         {
-            // The former addresses of a name that is gone may belong to others now.
+            // Keep stale addresses only on transient errors. If the name no longer exists, they may have been reassigned.
             return e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData ? [] : former;
         }
         finally

@@ -24,7 +24,7 @@ internal sealed class NameIndex
 
     private void AddParents(string name)
     {
-        // No query has a longer name, and all suffixes of a huge znode name would take quadratic memory.
+        // Index only suffixes that fit in a DNS name. All suffixes of a huge znode name would take quadratic memory.
         var start = Math.Max(0, name.Length - byte.MaxValue);
         for (var dot = name.IndexOf('.', start); dot >= 0; dot = name.IndexOf('.', dot + 1))
             _parents.Add(name[(dot + 1)..]);

@@ -50,6 +50,6 @@ internal sealed class PrometheusTargets(ServiceDirectory directory)
         return new() { ["targets"] = new JsonArray($"{instance.Endpoint.Host}:{instance.Endpoint.Port}"), ["labels"] = labels };
     }
 
-    /// <summary>Prometheus refuses the whole list if one name of a label has another character.</summary>
+    /// <summary>Sanitizes a label name. Prometheus rejects the whole list if any label name has an invalid character.</summary>
     private static string LabelOf(string name) => string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
 }

@@ -3,13 +3,13 @@ namespace Quorate.Cli.NameServer;
 /// <summary>All services of a registry, and the leaders of some elections. Names are case-insensitive, as in DNS.</summary>
 /// <param name="registry">The registry.</param>
 /// <param name="elections">The elections by name.</param>
-/// <param name="keepsSuspects">Whether callers get suspects too.</param>
+/// <param name="keepsSuspects">Whether to keep returning instances that disappeared simultaneously (--keep-suspects).</param>
 internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<string, LeaderElection> elections, bool keepsSuspects)
 {
     /// <summary>The most lookups that wait for a server at one time. Further ones fail at once.</summary>
     private const int WaitingMax = 256;
 
-    /// <summary>Shorter than the timeout of common resolvers, so that these learn of the failure and do not ask again and again.</summary>
+    /// <summary>Shorter than common resolver timeouts, so that resolvers see the failure instead of retrying.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(0.9);
 
     private readonly Lock _gate = new();
@@ -33,7 +33,7 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
 
     public NameIndex Elections { get; } = new([.. elections.Keys]);
 
-    /// <summary>Follows every service, so that it is known when its first query comes during an outage.</summary>
+    /// <summary>Watches every service, so that even a service first queried during an outage can be answered.</summary>
     /// <exception cref="QuorateException">A server has refused to list the services.</exception>
     public async Task Follow(CancellationToken stop)
     {
@@ -55,12 +55,15 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
 
     /// <summary>Returns the instances, ready or not; null if they are not known.</summary>
     /// <param name="service">The name of the service.</param>
-    /// <param name="isOptional">Whether a service that this client may not read has no instances.</param>
+    /// <param name="isOptional">Whether to treat a service that this client may not read as empty.</param>
     public Task<IReadOnlyList<ServiceInstance>?> Registered(string service, bool isOptional) =>
         Read(service, isOptional, view => keepsSuspects ? [.. view.Instances, .. view.Suspects] : view.Instances);
 
-    /// <summary>Returns the leader, or none if nobody leads or its data are no address; null if no majority has confirmed that.</summary>
-    /// <remarks>Each lookup asks the servers. A watch is cheaper, but on a silent link it keeps a deposed leader for seconds.</remarks>
+    /// <summary>
+    /// Returns the leader's address. The list is empty if there is no leader or its data is not an address, and null if no majority
+    /// confirmed the answer.
+    /// </summary>
+    /// <remarks>Each lookup asks the servers. A watch is cheaper, but during a partition it shows a deposed leader for seconds.</remarks>
     public Task<IReadOnlyList<ServiceInstance>?> Leader(string name) => Ask(async cancel =>
     {
         var text = await elections[name].GetLeaderAsync(cancel) is { } leader ? Encoding.UTF8.GetString(leader.Data.Span).Trim() : "";

@@ -41,7 +41,7 @@ internal sealed class BackupFile : IDisk
         }
     }
 
-    /// <summary>The temporary name. Commands that overlap, also on several machines, must not share it.</summary>
+    /// <summary>The temporary name. It is unique, because concurrent commands, even on different machines, must not share it.</summary>
     private string PartPath => $"{_path}.{_id:N}.part";
 
     /// <summary>Reads a backup.</summary>
@@ -59,7 +59,7 @@ internal sealed class BackupFile : IDisk
             var buffer = new byte[CopyBytes];
             while (reading.Wanted > 0)
             {
-                // The buffer grows with what arrives, whatever the content announces.
+                // Grow the buffer only as data arrives, rather than trusting a length in the file.
                 var filled = 0;
                 while (filled < reading.Wanted)
                 {
@@ -146,7 +146,7 @@ internal sealed class BackupFile : IDisk
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The backup does not depend on it.
+            // The cleanup is best effort.
         }
     }
 }

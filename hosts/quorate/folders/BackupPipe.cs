@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Cli;
 
-/// <summary>A pipe, a device or an open descriptor as the target of a backup. It gets the bytes of a draft that has been checked.</summary>
+/// <summary>A backup target that is a pipe, device or open descriptor. The backup is first verified in a temporary file.</summary>
 internal sealed partial class BackupPipe : IDisposable
 {
     /// <summary>The name of standard input and output.</summary>
@@ -28,8 +28,8 @@ internal sealed partial class BackupPipe : IDisposable
     /// <summary>The file to write the backup to first.</summary>
     public string Draft => Path.Combine(_drafts.FullName, "backup");
 
-    /// <summary>Opens a target; null for a file or a new name. If it is standard output, the report goes to standard error.</summary>
-    /// <exception cref="StartRefusedException">The target must not get the backup.</exception>
+    /// <summary>Opens a stream target; null for a regular or new file. If the target is stdout, messages go to stderr instead.</summary>
+    /// <exception cref="StartRefusedException">The target is a terminal, or no temporary directory can be created.</exception>
     public static BackupPipe? Open(string to)
     {
         if (to != Standard && !PrivateFiles.IsStream(to))
@@ -48,7 +48,7 @@ internal sealed partial class BackupPipe : IDisposable
             throw new StartRefusedException("Standard output is a terminal. Pipe or redirect the backup: --to - | gzip > FILE");
         Console.SetOut(IsStandardOutput("/proc/self/fd/2") ? TextWriter.Null : Console.Error);
         Terminal.Block(descriptor: 1);
-        // The console's own stream hides that the reader of a pipe has ended.
+        // Bypass the console stream, which ignores a broken pipe.
         return new(OperatingSystem.IsWindows()
             ? Console.OpenStandardOutput()
             : new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0));
@@ -58,11 +58,11 @@ internal sealed partial class BackupPipe : IDisposable
     public void Send()
     {
         using var draft = File.OpenRead(Draft);
-        // A descriptor of a file may be shared with a shell, which has written to it and writes to it again.
+        // Append, because the descriptor may be shared with a shell that writes to the same file before and after this command.
         if (_target.CanSeek)
             _target.Seek(0, SeekOrigin.End);
         draft.CopyTo(_target);
-        _ = (_target as FileStream)?.SafeFileHandle;   // only this moves the offset of the descriptor to that of the stream
+        _ = (_target as FileStream)?.SafeFileHandle;   // reading this property syncs the descriptor's offset with the stream's position
     }
 
     public void Dispose()
@@ -71,7 +71,9 @@ internal sealed partial class BackupPipe : IDisposable
         _drafts.Delete(recursive: true);
     }
 
-    /// <summary>Whether a path leads where standard output does, as after 2&gt;&amp;1. A report there would corrupt the backup.</summary>
+    /// <summary>
+    /// Whether a path is the same file as stdout, as after 2&gt;&amp;1. Printing messages there would corrupt the backup.
+    /// </summary>
     private static bool IsStandardOutput(string path) =>
         FileStatus.Of(path) is { } file && FileStatus.Of("/proc/self/fd/1") is { } output && file.Identity == output.Identity;
 

@@ -1,16 +1,16 @@
 namespace Quorate.Cli;
 
-/// <summary>The wait of restore, import and export, and what they say about the start of the new servers.</summary>
+/// <summary>The safety delay of restore, import and export, and their advice on when to start the new servers.</summary>
 internal sealed class CutoverWait(bool isSkipped)
 {
-    /// <summary>When the command began. The former servers have stopped by then, if the operator follows the documents.</summary>
+    /// <summary>When the command began. If the operator follows the guides, the old servers have stopped by then.</summary>
     public WallTime Began { get; } = Now;
 
     private static WallTime Now => new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
     public static Option<bool> Option() => ValueOption.Flag("--no-wait", "Do not wait; only print when the new servers may be started.");
 
-    /// <summary>Waits. Commands write their folder afterwards, so that no server can start on it too early.</summary>
+    /// <summary>Waits out the delay. Commands write the data directory afterwards, so that no server can start on it too early.</summary>
     public async Task Pass(Cutover cutover, CancellationToken cancel)
     {
         var left = cutover.Wait - TimeSpan.FromMilliseconds(Math.Max(0, Now.Milliseconds - Began.Milliseconds));
@@ -34,7 +34,7 @@ internal sealed class CutoverWait(bool isSkipped)
             Console.WriteLine($"Start the new servers at {After(cutover.Wait)} or later.");
             return;
         }
-        var usual = TimeSpan.FromSeconds(60);   // the longer default: that of a zoo.cfg without tickTime, also in ZooKeeper
+        var usual = TimeSpan.FromSeconds(60);   // the default maxSessionTimeout for a zoo.cfg without tickTime, as in ZooKeeper
         var longest = cutover.Wait > usual ? cutover.Wait : usual;
         Console.WriteLine("Clients whose sessions are not in this data may keep using their locks for one session timeout. Stop all old "
             + "servers, and wait for the longest session timeout (their maxSessionTimeout) before starting the new ones. "

@@ -16,7 +16,7 @@ internal static class DryRun
             Console.WriteLine("Note: No ZooKeeper process was found for this directory, so its JVM options were not checked.");
         var inFile = ZooKeeperFiles.Pairs(config);
         var inJvm = processes.SelectMany(RunningZooKeeper.Properties).Where(static property => IsSetting(property.Key)).ToList();
-        // At ZooKeeper, a line of the file overrides only the properties that begin with "zookeeper.".
+        // In ZooKeeper, a zoo.cfg line overrides a JVM property only if the property begins with "zookeeper.".
         foreach (var (key, value) in inJvm)
             if (ConfigKeys.Find(Bare(key)) is not null
                 && !inFile.Exists(pair => Bare(pair.Key) == Bare(key) && (pair.Value == value || key == Prefix + pair.Key)))
@@ -40,7 +40,7 @@ internal static class DryRun
         return problems.Count == 0;
     }
 
-    /// <summary>Reads the settings as they would be with the options of the JVM in the file.</summary>
+    /// <summary>Reads the settings as if ZooKeeper's JVM options had been added to zoo.cfg.</summary>
     private static ServerOptions Options(string config, List<(string Key, string Value)> inJvm, List<string> problems)
     {
         var options = new ServerOptions();

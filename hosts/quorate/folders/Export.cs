@@ -61,10 +61,10 @@ internal static class Export
             {
                 using var member = new RunningMember(MemberFolder.OfRunning(source), waitMax);
                 await member.StopWrites(requested: () => mayHaveStoppedWrites = true, cancel);
-                // At once, so that you also know it if the export fails or is killed.
+                // Print this immediately, so that the operator knows even if the export fails or is killed.
                 Console.WriteLine("The cluster has stopped permanently and no longer serves clients. If the export fails, run it again.");
             }
-            // While the ensemble runs, the time that the clients need has not begun.
+            // Waiting is pointless while the cluster still serves, because its clients' sessions have not begun to time out.
             var wait = new CutoverWait(isSkipped: noWait || (isRunning && !stopWrites));
             var export = isStopped ? new(StoppedMember.Read(source, logs), wait.Began)
                 : isRunning ? await OfRunning(source, waitMax, wait.Began, cancel)
@@ -74,7 +74,7 @@ internal static class Export
                 throw new StartRefusedException($"{source}: {export.Refusal}");
             var superblock = isStopped ? Superblock(source) : null;
             await wait.Pass(cutover, cancel);
-            // Each start writes the superblock, so it also shows a server that has stopped again.
+            // Every startup rewrites the superblock, so comparing it also detects a server that started and stopped again.
             if (isStopped && (DataFolder.HolderOf(source) is not null || !Superblock(source).SequenceEqual(superblock)))
                 throw new StartRefusedException($"A server was started on {source} during the export, so its writes would be missing. "
                     + "Stop all members, make sure nothing restarts them, and run the command again.");

@@ -1,9 +1,9 @@
 namespace Quorate.Cli;
 
-/// <summary>Reads the past from the data folder of a member, which may be running.</summary>
+/// <summary>Replays history from the data directory of a member, which may be running.</summary>
 internal static class FolderHistory
 {
-    /// <summary>A running member may delete files while they are read. Then they are read again.</summary>
+    /// <summary>Reading is retried, because a running member may delete files concurrently.</summary>
     private const int Attempts = 3;
 
     /// <summary>Replays the history of a folder, up to an entry that cannot be applied.</summary>

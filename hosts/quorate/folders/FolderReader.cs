@@ -16,7 +16,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     /// <summary>The size of a read. An unreadable sector fails the whole read, so this is also the precision of its offset.</summary>
     private const int ReadBytes = 64 << 10;
 
-    // A journal that is known to be in another directory is not lost, so its absence is no corruption.
+    // A journal that is known to be in another directory is not lost, so its absence is not corruption.
     private readonly bool _isJournalElsewhere = files.JournalElsewhere is not null;
     private readonly FolderInspection _inspection = new() { AcceptsLoss = files.JournalElsewhere is not null };
     private readonly List<string> _corruption = [];
@@ -183,7 +183,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         return read == bytes.Length ? bytes : bytes[..read];
     }
 
-    /// <summary>A segment is read twice: first its preamble, and then all of it.</summary>
+    /// <summary>Skips duplicate reports, which arise because a segment is read twice: first its preamble, and then in full.</summary>
     private void RecordOnce(string corruption)
     {
         if (!_corruption.Contains(corruption))
@@ -216,7 +216,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             record.BodyBytes);
     }
 
-    /// <summary>Names the kind of an entry. Scripts read the name in the JSON, so it does not follow the name in the code.</summary>
+    /// <summary>Returns an entry kind's display name. Scripts parse it from the JSON, so it stays stable if the enum is renamed.</summary>
     private static string KindOf(CommandReport? command) => command?.Kind switch
     {
         null => "?",

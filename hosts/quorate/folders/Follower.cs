@@ -32,7 +32,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             }
     }
 
-    /// <summary>Gives the operator's command to the follower of a member.</summary>
+    /// <summary>Tells the running import --follow process to take over, by creating its command file.</summary>
     /// <exception cref="StartRefusedException">No follower is ready.</exception>
     public static void TakeOver(ServerOptions options)
     {
@@ -55,7 +55,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             return _options;
         _source = new(dataDir, dataLogDir);
         Import(dataDir, dataLogDir);
-        GC.Collect();   // the server is about to load the same tree
+        GC.Collect();   // free the imported tree before the server loads its own copy
         return _options with { Settings = _options.Settings with { FollowsZooKeeper = true }, BeforeServing = Follow };
     }
 
@@ -100,11 +100,11 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
                 + $"start quorate serve, and run this on another member: quorate members replace {_options.Settings.Id}");
         Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: "
             + $"quorate import --take-over {DataFolder.Quoted(_options.ConfigFile!)}");
-        // The client port is the lock: while this process has it, no ZooKeeper starts here.
+        // The client port acts as a lock: while this process has it bound, ZooKeeper cannot start here.
         string? reported = null;
         while ((File.Exists(_takeover.Command) ? server.TryBind() : "") is { } taken)
         {
-            // Only a new server releases the ports that this one has got so far.
+            // The command file was deleted. Restart the server, which is the only way to release any ports it has already bound.
             if (taken.Length == 0 && reported is not null)
                 throw new InterruptedException("The takeover was canceled");
             if (taken.Length > 0 && taken != reported)
@@ -112,7 +112,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             await Task.Delay(LookInterval, cancel);
             await CatchUp(server, hasEnded: false, cancel);
         }
-        // A server that is stopping closes its ports before its log. One that starts from now on fails before it opens a log.
+        // A stopping ZooKeeper closes its ports before its log, so wait for it to exit. A new one now fails before it opens a log.
         var ending = _source.Processes();
         ending.ForEach(static process => Console.WriteLine($"Waiting for ZooKeeper (process {process}) to exit."));
         for (; ending.Count > 0; ending = [.. ending.Intersect(_source.Processes())])
@@ -153,7 +153,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             await Task.Delay(AppendInterval, cancel);
     }
 
-    /// <summary>The end of a server whose copy does not continue with ZooKeeper's files.</summary>
+    /// <summary>Stops the server and restarts the import, for example if its copy no longer matches ZooKeeper's files.</summary>
 #pragma warning disable CA1032, CA1064 // Only this class throws and catches it.
     private sealed class InterruptedException(string message) : Exception(message);
 #pragma warning restore CA1032, CA1064

@@ -24,7 +24,7 @@ internal static class History
         {
             var znode = parsed.GetRequiredValue(path);
             var place = parsed.GetValue(folder);
-            // A folder may be a copy, whose zoo.cfg names the original.
+            // The directory may be a copy, so ignore a zoo.cfg inside it, which would point to the original.
             var (dir, journal) = MemberFolder.FindData(place, isOption: true);
             var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
             using var output = new DataOutput(parsed.GetValue(json));

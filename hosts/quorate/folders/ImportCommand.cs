@@ -79,7 +79,7 @@ internal static class ImportCommand
         NewFolder.Write(folder, first => import.Begin(SecureRandom.Next(), cutover, first), import.Completed);
         if (!import.IsDurable)
             return NewFolder.Fail(folder, import.Failure, "imported");
-        // If ZooKeeper runs here once more, no server may start without its writes.
+        // Record the last imported zxid. If ZooKeeper runs here again, Quorate must not start without its new writes.
         if (folder.Path == files.DataDir)
             new TakeoverFiles(folder.Path, folder.LogPath).Commit(import.Summary!.LastZxid);
         Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);

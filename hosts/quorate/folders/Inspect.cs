@@ -59,7 +59,7 @@ internal static class Inspect
         RefuseEmpty(folder, logFolder);
         RefuseLocked(folder, logFolder);
         var report = reader.Read();
-        // No lock is held, since it would prevent a server from starting. So check that none has started.
+        // No lock is held, since it would prevent a server from starting. So check that no server started during the read.
         RefuseLocked(folder, logFolder);
         if (json)
             Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));

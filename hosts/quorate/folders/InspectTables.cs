@@ -99,7 +99,7 @@ internal static class InspectTables
             table.AddRow(columns.Select(IRenderable (_, i) => new Text(Short($"{cells.ElementAtOrDefault(i)}"))).ToArray());
         return table;
 
-        // The time to wrap a word grows with the square of its length.
+        // Truncate long cells, because word wrapping takes quadratic time.
         static string Short(string cell) => PrintableText.Escape(cell.Length > 1000 ? $"{cell[..500]}…{cell[^500..]}" : cell);
     }
 

@@ -5,12 +5,12 @@ internal static class NewFolder
 {
     private const int Failed = 2;
 
-    /// <summary>Says that a command has not filled a folder. Returns the exit code.</summary>
+    /// <summary>Reports that the data directory could not be written. Returns the exit code.</summary>
     public static int Fail(DataFolder folder, string? failure, string done) => CommandLines.Fail(
-        Regex.Replace(failure ?? "The data directory could not be written.", "[,.] [Tt]hen start the server again", "")   // none has run
+        Regex.Replace(failure ?? "The data directory could not be written.", "[,.] [Tt]hen start the server again", "")   // no server ran
         + $" Nothing was {done}; delete what was written to {folder.Path}, and run the command again.", Failed);
 
-    /// <summary>Performs the disk requests with which a job begins, and those that their completions add.</summary>
+    /// <summary>Runs an import's or restore's disk requests to completion, including follow-up requests.</summary>
     public static void Write(DataFolder folder, Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)
     {
         using var log = new ConsoleLog(LogFormats.Detect());

@@ -78,7 +78,7 @@ internal static class Snapshot
                 Write(ReadStopped(folder, logs ?? dataLogDir, replacesFile: pipe is null && File.Exists(to)), file);
             var summary = file.Finish();
             pipe?.Send();
-            // The user of the server can read these data anyway, and needs the backup that root has put into a folder of that user.
+            // If root wrote the backup into a directory of the server's user, give that user the file. They can read the data anyway.
             if (pipe is null && FileStatus.Of(Path.GetDirectoryName(Path.GetFullPath(to))!)?.Owner is { } owner and not 0
                 && owner == FileStatus.Of(folder)?.Owner)
                 FolderAccess.Inherit(to, isShared: false);
@@ -100,7 +100,7 @@ internal static class Snapshot
         }
     }
 
-    /// <summary>Fills a file with a backup that the server on a folder makes.</summary>
+    /// <summary>Asks the server running on a data directory for a backup, and copies it into the file.</summary>
     public static async Task OfRunning(string folder, BackupFile file, TimeSpan timeout, CancellationToken cancel)
     {
         using var member = new RunningMember(folder, timeout);

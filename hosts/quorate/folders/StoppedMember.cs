@@ -3,7 +3,7 @@ namespace Quorate.Cli;
 /// <summary>Reads the data folder of a stopped member.</summary>
 internal static class StoppedMember
 {
-    /// <summary>The message for a folder without the journal. Otherwise the newest snapshot would be taken for the newest state.</summary>
+    /// <summary>The message for a missing journal. Without it, the newest snapshot could be mistaken for the newest state.</summary>
     public const string NoJournal = $"The journal is not in this directory. {NameJournal}";
 
     /// <summary>The instruction for the operator.</summary>
@@ -27,7 +27,7 @@ internal static class StoppedMember
             throw new StartRefusedException($"{folder} contains no Quorate data.");
         var inspection = new FolderInspection { AcceptsLoss = acceptsLoss };
         new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
-        // No lock is held, since it would prevent a server from starting. So check that none has started.
+        // No lock is held, since it would prevent a server from starting. So check that no server started during the read.
         if (DataFolder.HolderOf(folder) is { } holder)
             throw new StartRefusedException($"{folder} is now in use by {holder}. Run the command again.");
         if (logs is null && LacksJournal(inspection, found))

@@ -5,12 +5,12 @@ internal static partial class BackupFolder
 {
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>Adds a backup of a running member. Only when that is durable, it deletes the oldest ones beyond a number.</summary>
-    /// <remarks>A stopped member gives none, because copies of its outdated state would displace the good backups.</remarks>
+    /// <summary>Backs up a running member. Once the backup is durable, deletes all but the newest <paramref name="keep"/>.</summary>
+    /// <remarks>Fails for a stopped member, because copies of its stale state would displace the good backups.</remarks>
     /// <exception cref="StartRefusedException">The member has made no backup. The message says why.</exception>
     public static async Task Add(string folder, string dataDir, int keep, CancellationToken cancel)
     {
-        // All runs use one name at first, so that each finds the parts that killed runs have left.
+        // Every run uses the same draft name, so that BackupFile cleans up the temporary files of killed runs.
         var draft = Path.GetFullPath(Path.Combine(folder, "draft"));
         using (var file = new BackupFile(draft, replaces: true))
         {
@@ -27,7 +27,7 @@ internal static partial class BackupFolder
     }
 
     /// <summary>Checks that a backup exists.</summary>
-    /// <exception cref="StartRefusedException">It does not. The message names the files beside it.</exception>
+    /// <exception cref="StartRefusedException">The backup is missing. The message lists the files in its directory.</exception>
     public static void Require(string file)
     {
         if (!File.Exists(file))

@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 
 namespace Quorate.Cli;
 
-/// <summary>quorate hook: steps for the image, the Helm chart and the compose file. The image has no shell that could do them.</summary>
-/// <remarks>They change with those files, so the help does not list them.</remarks>
+/// <summary>quorate hook: helper commands for the image, the Helm chart and the compose file, since the image has no shell.</summary>
+/// <remarks>They are not a stable interface, so the help does not list them.</remarks>
 internal static class Hook
 {
     public const string Name = "hook";

@@ -1,15 +1,17 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>The cgroup of a job, below that of quorate. Linux kills all its processes at once, also those of other users.</summary>
+/// <summary>A job's cgroup, nested in quorate's own. Linux can kill all its processes together, including other users' processes.</summary>
 /// <param name="Folder">Its folder in the hierarchy of cgroup v2; empty if there is none. The folder need not exist.</param>
-/// <param name="HidesLimit">Whether a program in it would not see a limit. Processes then enter it only to be killed.</param>
+/// <param name="HidesLimit">
+/// Whether the cgroup would hide its parent's memory or CPU limit from the program. If so, processes are moved in only to be killed.
+/// </param>
 internal sealed record Cgroup(string Folder, bool HidesLimit)
 {
     private const string Prefix = "quorate-job-";
 
     private static readonly string[] Mounts = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
-    /// <summary>Runtimes size their heaps and pools by these files of their own cgroup. A cgroup below it would not have them.</summary>
+    /// <summary>The files that runtimes read from their own cgroup to size heaps and pools. A child cgroup would not have them.</summary>
     private static readonly string[] Limits = ["memory.max", "memory.high", "cpu.max"];
 
     public static Cgroup Of(string job)
@@ -22,10 +24,10 @@ internal sealed record Cgroup(string Folder, bool HidesLimit)
         return new(parent is null ? "" : Path.Combine(parent, Prefix + job), Array.Exists(Limits, IsSet));
     }
 
-    /// <summary>Moves this process into the cgroup, if it may, so that a child is born there.</summary>
+    /// <summary>Moves this process into the cgroup, if permitted, so that its next children start there.</summary>
     public void Enter() => Try(() =>
     {
-        // A job whose processes were all killed at once leaves its cgroup behind. Linux refuses to remove one that is in use.
+        // Remove cgroups left by jobs whose processes were all killed together. Linux refuses to remove one that is in use.
         foreach (var other in Directory.GetParent(Folder)!.GetDirectories($"{Prefix}*"))
             if (other.LastWriteTimeUtc < DateTime.UtcNow.AddMinutes(-1))
                 Try(other.Delete);
@@ -33,17 +35,17 @@ internal sealed record Cgroup(string Folder, bool HidesLimit)
             Add(0);
     });
 
-    /// <summary>Creates the cgroup and moves a process into it, if it may. The process can be that of another user.</summary>
+    /// <summary>Creates the cgroup and moves a process into it, if permitted. The process may belong to another user.</summary>
     public void Add(int process) =>
         Try(() => File.WriteAllText($"{Directory.CreateDirectory(Folder).FullName}/cgroup.procs", $"{process}"));
 
-    /// <summary>Moves this process back.</summary>
+    /// <summary>Moves this process back to the parent cgroup.</summary>
     public void Leave() => Try(() => File.WriteAllText($"{Folder}/../cgroup.procs", "0"));
 
     /// <summary>Kills its processes. Linux can do that since 5.14.</summary>
     public void Kill() => Try(() => File.WriteAllText($"{Folder}/cgroup.kill", "1"));
 
-    /// <summary>Removes the empty cgroup, with those that the job has made below it.</summary>
+    /// <summary>Removes the empty cgroup, and any child cgroups that the job created.</summary>
     public void Remove() => Try(() =>
     {
         foreach (var folder in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories).OrderDescending().Append(Folder))
@@ -59,7 +61,7 @@ internal sealed record Cgroup(string Folder, bool HidesLimit)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The search for descendants does the work alone.
+            // The cgroup is optional. Without it, ProcessTree still finds and kills descendants through /proc.
         }
     }
 }

@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>A shell beside the program, whose standard input ends when this process ends.</summary>
+/// <summary>A helper shell that runs alongside the program. It sees EOF on its standard input when this process exits.</summary>
 internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
 {
     public int Id => id;
@@ -11,7 +11,7 @@ internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
     /// <param name="name">The name of its process, so that a <c>pkill sh</c> misses it.</param>
     /// <param name="script">What it runs.</param>
     /// <param name="variables">Its whole environment, raw.</param>
-    /// <param name="isApart">Whether it is born in a new session.</param>
+    /// <param name="isApart">Whether to start it in a new session (setsid).</param>
     public static Companion? Start(string name, string script, string[] variables, bool isApart = false)
     {
         string[] command = ["/bin/sh", "-c", $"printf {name} >/proc/self/comm; {script}"];
@@ -20,7 +20,7 @@ internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
         using (other)
             try
             {
-                // It blocks all signals, to outlive those that quorate survives. It cannot trap one that it has inherited as ignored.
+                // Block all signals, so that the shell survives any that quorate survives. Reset ignored ones, which a shell cannot trap.
                 var child = UnixProcess.Start(
                     command, variables, ulong.MaxValue, [(socket, 0), (socket, 1), (socket, 2)], isApart, reset: SignalRelay.Blocked);
                 return new(child, own);
@@ -32,10 +32,10 @@ internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
             }
     }
 
-    /// <summary>Sends a line to its standard input. It is lost if the process has long been stopped, or has ended.</summary>
+    /// <summary>Sends a line to the shell without blocking. The line is dropped if the socket is full or the shell has exited.</summary>
     public void Send(string line) => UnixProcess.TrySend(input, Encoding.ASCII.GetBytes($"{line}\n"));
 
-    /// <summary>Kills the process before it sees the end of its input.</summary>
+    /// <summary>Kills the shell before closing its input, so that it does not react to EOF.</summary>
     public void Dispose()
     {
         // Once another call has reaped the child, its id may belong to another process.

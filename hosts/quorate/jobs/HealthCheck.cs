@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>The check whether a program serves: a GET for an HTTP URL that the user names, or else a connection to its port.</summary>
+/// <summary>A program's health check: an HTTP GET of the user's URL, or else a TCP connection to its port.</summary>
 /// <param name="url">The URL.</param>
 /// <param name="isHttp">Whether to send a GET, which passes with a status below 400.</param>
 internal sealed class HealthCheck(Uri url, bool isHttp)
@@ -9,7 +9,7 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StartInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a program that starts may fail the check without a message.</summary>
+    /// <summary>How long failed checks go unreported while the program is starting.</summary>
     private static readonly TimeSpan SilentStart = TimeSpan.FromSeconds(30);
 
     /// <summary>Checks until it is cancelled, and reports each change. At first the check counts as failed.</summary>
@@ -46,7 +46,7 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
                 using var connection = await Connect(late.Token);
                 return null;
             }
-            // A connection that is kept would still pass after the program has closed its port.
+            // Disable keep-alive: a reused connection would still pass after the program has stopped listening.
             using var request = new HttpRequestMessage(HttpMethod.Get, url) { Headers = { ConnectionClose = true } };
             using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, late.Token);
             return (int)response.StatusCode < 400 ? null : $"status {(int)response.StatusCode}";

@@ -2,8 +2,9 @@ namespace Quorate.Cli.Jobs;
 
 /// <summary>One run of a program and its descendants, as seen by the holder: the process that has the session.</summary>
 /// <remarks>
-/// A <see cref="JobGuard"/> starts the program, and ends it in time if the holder is stopped or killed. The holder kills the tree itself if
-/// the guard is killed or late. The guard starts before the program's turn, so that it also closes the session of a holder that waits.
+/// A <see cref="JobGuard"/> starts the program, and terminates it in time if the holder is suspended or killed. The holder kills the
+/// process tree itself if the guard is killed or late. The guard starts before the lock is acquired, so that it can also close the session
+/// of a holder that is killed while waiting.
 /// </remarks>
 internal sealed class Job : IAsyncDisposable
 {
@@ -36,17 +37,17 @@ internal sealed class Job : IAsyncDisposable
         _link = new(own, Receive);
     }
 
-    /// <summary>Gets the decisions about the program's instance. It must return at once.</summary>
+    /// <summary>Called to register, update or deregister the program's service instance. It must not block.</summary>
     public Action<JobAction>? Listing { get; set; }
 
-    /// <summary>Starts all threads of the pool for good. Call it before the first use of the pool.</summary>
-    /// <remarks>A program can use up the limit of processes, and .NET aborts if it cannot start a thread.</remarks>
+    /// <summary>Starts all thread pool threads up front, and keeps them alive. Call it before the first use of the pool.</summary>
+    /// <remarks>The program can exhaust the process limit, and .NET aborts if it cannot start a thread.</remarks>
     public static void ReserveThreads()
     {
         const int count = 4;
         AppContext.SetData("System.Threading.ThreadPool.ThreadsToKeepAlive", $"{count}");
         if (!ThreadPool.SetMinThreads(count, 1) || !ThreadPool.SetMaxThreads(count, 1))
-            return;   // the environment has fixed their number
+            return;   // the environment has fixed the pool size
         using var started = new Barrier(count);
         Task.WaitAll(Enumerable.Range(0, count).Select(_ => Task.Run(() => started.SignalAndWait())).ToArray());
     }
@@ -60,12 +61,12 @@ internal sealed class Job : IAsyncDisposable
     /// <inheritdoc cref="Supervisor.Withdrawn"/>
     public void Withdrawn() => _link.Send("withdrawn");
 
-    /// <summary>Ends the program, because the servers have refused its instance.</summary>
+    /// <summary>Terminates the program, because the servers rejected its service registration.</summary>
     public void Refused() => _link.Send("refused");
 
     /// <summary>Runs the program, and returns when its whole tree is gone.</summary>
     /// <param name="command">The program and its arguments.</param>
-    /// <param name="times">The times for its end.</param>
+    /// <param name="times">The grace periods for stopping it.</param>
     /// <param name="signals">The signals to pass on.</param>
     /// <param name="held">The lease under which it runs, if any.</param>
     /// <returns>Its exit code, and <see cref="Supervisor.WasStopped"/>.</returns>
@@ -86,7 +87,7 @@ internal sealed class Job : IAsyncDisposable
         _link.Send(
             "start", UnixProcess.RawArguments(command), Array.ConvertAll(variables, UnixProcess.Raw),
             UnixProcess.CallerBlocks, times.Grace, times.LeaseGrace, times.KillAfter, times.Drain);
-        // The guard has a head start, and the rest of the margin is for this process.
+        // The guard gets one check interval to kill the tree. This process uses the rest of the kill margin as a fallback.
         bool IsGuardLate() => JobLink.Now >= leaseEnd - Supervisor.KillMargin + CheckInterval;
         for (var over = Task.WhenAny(_ended.Task, _guardEnded.Task); !over.IsCompleted && !IsGuardLate(); SendLease())
         {
@@ -98,9 +99,9 @@ internal sealed class Job : IAsyncDisposable
         if (!_ended.Task.IsCompleted)
             await KillTree();
         if (hadTerminal)
-            UnixProcess.InheritTerminal(JobControl.ForegroundGroup);   // a killed program cannot give it back
+            UnixProcess.InheritTerminal(JobControl.ForegroundGroup);   // a killed program cannot restore the terminal's foreground group
         signals.PassTo(null);
-        // A later report does not count: the guard takes a kill by this process for the program's own end.
+        // Ignore a report made after the wait ended: the guard would mistake a kill by this process for the program exiting by itself.
         return _ended.Task.IsCompleted && await _ended.Task is var (code, wasStopped, reportedAt) && reportedAt <= overAt
             ? (code, wasStopped) : (InterruptSignal.Signalled + UnixProcess.Kill, isLate);
 
@@ -126,7 +127,7 @@ internal sealed class Job : IAsyncDisposable
         _link.Dispose();
     }
 
-    /// <summary>Continues the guard if it is stopped, because no deadline ends the wait for it that follows.</summary>
+    /// <summary>Sends SIGCONT in case the guard is suspended, because the caller is about to wait for it without a timeout.</summary>
     private void ContinueGuard()
     {
         if (!_guardEnded.Task.IsCompleted)

@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>quorate lock and quorate elect: run any program as the only one of its kind in the ensemble.</summary>
+/// <summary>quorate lock and quorate elect: run a program with cluster-wide mutual exclusion.</summary>
 internal static class JobCommands
 {
     private const string About = $"""
@@ -65,7 +65,7 @@ internal static class JobCommands
         private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
         private static readonly TimeSpan SilentWait = TimeSpan.FromMilliseconds(200);
 
-        private bool _reportsWait = !Console.IsErrorRedirected;   // once, and only to a person: cron mails all output
+        private bool _reportsWait = !Console.IsErrorRedirected;   // only once, and only on a terminal: cron mails all output
 
         public async Task<int> Run(TimeSpan timeout, TimeSpan hold, bool isOnce)
         {
@@ -108,7 +108,7 @@ internal static class JobCommands
                 }
         }
 
-        /// <summary>Acquires the lease; null after the timeout. During the first wait, tells a terminal who holds it.</summary>
+        /// <summary>Acquires the lease; null after the timeout. On a terminal, prints the current holder during the first wait.</summary>
         private async Task<Lease?> WaitForTurn(QuorateSession client, TimeSpan timeout, CancellationToken cancel)
         {
             var acquiring = acquire(client, path, timeout, cancel).AsTask();
@@ -127,7 +127,7 @@ internal static class JobCommands
             return await acquiring;
         }
 
-        /// <summary>Returns how the first contender describes itself; null if it is this one, or none is known.</summary>
+        /// <summary>Returns the description in the current holder's znode; null if this session is the holder, or none is known.</summary>
         private async Task<string?> ReadHolder(QuorateSession client)
         {
             const string Unnamed = "another client";

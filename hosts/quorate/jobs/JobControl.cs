@@ -1,13 +1,15 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>Job control as if the guard, which is the program's parent, had stayed in the holder's process group.</summary>
+/// <summary>Makes shell job control behave as if the guard, the program's parent, had stayed in the holder's process group.</summary>
 /// <remarks>
-/// A terminal does not stop an <i>orphaned</i> group: one in which no process has its parent in another group of the same session. So the
-/// guard stays in the terminal's session, for a program that starts a group, as timeout(1) does. But then the holder's group is never
-/// orphaned. Where it would be, the guard undoes a stop, and leaves the session.
+/// Terminal stop signals do not affect an <i>orphaned</i> process group: one in which no process has its parent in another group of the
+/// same session. The guard therefore stays in the terminal's session, so that a group created by the program, as by timeout(1), is not
+/// orphaned. As a side effect, the holder's group is never orphaned either. When it should be, the guard sends it SIGCONT and leaves the
+/// session.
 /// <para>
-/// Linux does not tell whether a signal went to one process or to its group. So a companion that blocks signals stays in the holder's
-/// group: what is pending there went to the whole group. Signals of job control stay pending until SIGCONT, others until they are taken.
+/// Linux does not report whether a signal was sent to one process or to its group. So a helper shell that blocks signals stays in the
+/// holder's group: any signal pending there was sent to the whole group. Stop signals stay pending until SIGCONT, and others until <see
+/// cref="TakeSignals"/> discards them.
 /// </para>
 /// </remarks>
 internal sealed class JobControl : IDisposable
@@ -15,7 +17,7 @@ internal sealed class JobControl : IDisposable
     public const ulong Stops = 0b111 << 19;   // the set of SIGTSTP, SIGTTIN and SIGTTOU
     private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5, Foreground = 6, Flags = 7;
 
-    /// <summary>A process discards a pending signal when it begins to ignore it.</summary>
+    /// <summary>The helper shell's script. It clears the pending signals named on each input line by setting them to ignored.</summary>
     private const string Discard = "while read -r signals; do trap : $signals; trap '' $signals; done";
 
     private static readonly TimeSpan DiscardWaitMax = TimeSpan.FromMilliseconds(20);
@@ -28,11 +30,11 @@ internal sealed class JobControl : IDisposable
     /// <summary>The process group in the foreground of the terminal of this process; -1 without a terminal.</summary>
     public static int ForegroundGroup => JobLink.Number(StatOf("self")[Foreground]);
 
-    /// <summary>Returns whether a process has not begun to end (PF_EXITING). Its children leave it before it is a zombie.</summary>
+    /// <summary>Returns whether a process is alive and not exiting (PF_EXITING). Children are reparented before it is a zombie.</summary>
     public static bool IsLiving(int process) =>
         StatOf($"{process}") is [_, not "Z", ..] stat && (uint.Parse(stat[Flags], CultureInfo.InvariantCulture) & 4) == 0;
 
-    /// <summary>Returns the signals that have gone to the holder's group since the last call, of those that are passed on.</summary>
+    /// <summary>Returns the forwardable signals that were sent to the holder's process group since the last call.</summary>
     public int[] TakeSignals()
     {
         var known = _pending;
@@ -41,20 +43,22 @@ internal sealed class JobControl : IDisposable
         if (Of(Read()) is [_, ..] all)
             _member!.Send(string.Join(' ', all));
         var taken = Of(_pending & ~known);
-        // Until the companion has discarded a signal, it cannot show the next one of that number.
+        // Wait for the helper shell to discard the signals. While one is still pending, a repeat of it would go unnoticed.
         SpinWait.SpinUntil(() => taken is [] || (Read() & UnixProcess.SetOf(taken)) == 0, DiscardWaitMax);
         _pending &= known | Stops | UnixProcess.SetOf(taken);
         return taken;
     }
 
-    /// <summary>Leaves the holder's group, which is 0 if it lies outside the PID namespace.</summary>
+    /// <summary>Leaves the holder's process group. /proc shows that group as 0 if it is outside the PID namespace.</summary>
     public void LeaveGroup()
     {
         if (_member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
             UnixProcess.EnterNewSession();
     }
 
-    /// <summary>Leaves the session, and sends signals to the holder's group on the way. The leader of a group cannot leave.</summary>
+    /// <summary>
+    /// Rejoins the holder's group, sends it the signals, and calls setsid. Rejoining is required: setsid fails for a group leader.
+    /// </summary>
     public void LeaveSession(params int[] signals)
     {
         if (UnixProcess.EnterGroup(0, JobLink.Number(_own[Group])) == 0)
@@ -66,7 +70,7 @@ internal sealed class JobControl : IDisposable
     public int? Follow()
     {
         var holder = (_pending & Stops) != 0 ? StatOf(_own[Parent]) : [];
-        // Linux hangs up a group that becomes orphaned while it is stopped.
+        // Emulate Linux, which sends SIGHUP and SIGCONT to a stopped group that becomes orphaned.
         if (holder is not [] && IsOrphaned(holder))
             LeaveSession(_wasStopped ? [UnixProcess.Hangup, UnixProcess.Continue] : [UnixProcess.Continue]);
         else if (_wasStopped != (holder is not [] && holder[State] is "T"))

@@ -4,9 +4,9 @@ namespace Quorate.Cli.Jobs;
 
 /// <summary>quorate guard: the parent of a program, which carries out the decisions of a <see cref="Supervisor"/>.</summary>
 /// <remarks>
-/// The program is born in the holder's process group, as under flock(1), so the terminal and job control work. The guard then leaves that
-/// group and has another name, so that Ctrl-Z, a signal to the group and <c>pkill -9 quorate</c> miss it. An instance of a service is
-/// born in a new session, so that Ctrl-C cannot overtake its withdrawal. A new group alone could not read from the terminal.
+/// The program starts in the holder's process group, as under flock(1), so the terminal and job control work. The guard then leaves that
+/// group, and has a different name, so that Ctrl-Z, group signals and <c>pkill -9 quorate</c> miss it. A service instance starts in a new
+/// session, so that Ctrl-C cannot reach it before it is deregistered. With only a new group, it could not read from the terminal.
 /// </remarks>
 internal sealed class JobGuard : IDisposable
 {
@@ -15,11 +15,15 @@ internal sealed class JobGuard : IDisposable
     /// <summary>The exit codes for a program that cannot be started, as in shells.</summary>
     private const int CannotRun = 126, NotFound = 127;
 
-    /// <summary>Kills the tree if the guard is killed, since the holder may be killed with it. A variable marks the tree.</summary>
+    /// <summary>
+    /// A script that kills the process tree if the guard dies, since the holder may die too. It finds the processes by an environment
+    /// variable.
+    /// </summary>
     /// <remarks>
-    /// It has a session of its own, so that it is not stopped or killed with the holder's group or terminal. A shell exits if it cannot
-    /// fork, as when the tree has used up the limit of processes. The trap then searches with builtins, which is slower. A process whose
-    /// first thread has ended shows its variables only in the others. They come last, because they can be too many for a command line.
+    /// The script runs in its own session, so that it is not stopped or killed with the holder's group or terminal. A shell exits if it
+    /// cannot fork, as when the tree has exhausted the process limit. The EXIT trap then searches with builtins, which is slower. If a
+    /// process's main thread has exited, its environment is visible only through its other threads. Threads are searched last, because
+    /// there can be too many for one command line.
     /// </remarks>
     private const string LastResort = """
         trap '' HUP INT QUIT TERM USR1 USR2 ALRM; exec >/dev/null 2>&1
@@ -36,10 +40,10 @@ internal sealed class JobGuard : IDisposable
         [ -z "$CGROUP" ] || { sleep 1; find "$CGROUP" -depth -type d -exec rmdir {} +; }
         """;
 
-    /// <summary>The longest wait. The timers of .NET do not count the time for which the computer is suspended.</summary>
+    /// <summary>Caps each wait, because .NET timers do not count time during which the machine is suspended.</summary>
     private const int WaitMillisecondsMax = 50;
 
-    // A BlockingCollection yields the processor dozens of times before it sleeps, and a busy tree takes each of these turns.
+    // Not a BlockingCollection, which yields the CPU dozens of times before it sleeps. Each yield loses a time slice to a busy program.
     private readonly ConcurrentQueue<string[]> _inbox = [];
     private readonly AutoResetEvent _posted = new(initialState: false);
     private readonly Supervisor _supervisor = new();
@@ -68,7 +72,7 @@ internal sealed class JobGuard : IDisposable
         string[] variables = ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"];
         _lastResort = Companion.Start("job-killer", LastResort, variables, isApart: true);
         _cgroup.Enter();
-        _control = new();   // in the program's cgroup, because a signal to the holder's cgroup alone misses the program
+        _control = new();   // after Enter: its helper must not see signals to the holder's cgroup, which miss the program
         new Thread(() =>
         {
             while (true)
@@ -91,7 +95,7 @@ internal sealed class JobGuard : IDisposable
             var guard = new JobGuard(parsed.GetValue(socket), parsed.GetRequiredValue(job), (id, password) =>
                 QuorateSession.CloseSessionAsync(options.OptionsOf(parsed), id, password, cancel));
             guard.Run();
-            guard.Dispose();   // not after a failure: the last resort has to act then
+            guard.Dispose();   // skipped if Run throws, so that the LastResort script kills the tree
             await guard._closing;
         });
         return command;
@@ -116,10 +120,10 @@ internal sealed class JobGuard : IDisposable
             _posted.WaitOne(wait);
             while (_inbox.TryDequeue(out var message))
                 Receive(message);
-            _tree?.Reap();   // first, so that a signal to the group is recorded before the end that it has caused
+            _tree?.Reap();   // reap first, so that a group signal is always recorded before the exit that it caused is handled
             RecordSignalsToGroup(_tree is null ? 0 : ulong.MaxValue);
             foreach (var (signal, toGroup, toGuard) in _copies.TakeDue(JobLink.Now))
-                // What has reached both the group and the guard went to all processes, as from systemd.
+                // A signal that reached both the group and the guard was sent to every process, as systemd does.
                 _supervisor.Signalled(signal, toGroup && (toGuard || IsProgramInGroup) ? null
                     : toGroup && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass);
             FollowTree();
@@ -153,7 +157,7 @@ internal sealed class JobGuard : IDisposable
             case ["signal", var signal]:
                 _copies.Reached(JobLink.Number(signal), isAtGuard: false, JobLink.Now);
                 break;
-            // As after pkill -P. An instance of a service shares the group of the guard, and may have got the signal already.
+            // A signal to the guard itself, as from pkill -P. A service instance shares the guard's group, so it may have received it too.
             case ["own", var signal] when _tree is not null && JobLink.Number(signal) != UnixProcess.Child:
                 _copies.Reached(JobLink.Number(signal), isAtGuard: true, JobLink.Now, isPassed: !_start.IsApart);
                 break;
@@ -176,16 +180,16 @@ internal sealed class JobGuard : IDisposable
         }
     }
 
-    /// <summary>Records the signals to the process group that are in a set. The others count as signals to the holder alone.</summary>
+    /// <summary>Records group signals. Those outside <paramref name="set"/> are treated as if only the holder had received them.</summary>
     private void RecordSignalsToGroup(ulong set)
     {
         foreach (var signal in _control.TakeSignals())
         {
             var isIgnoredByCaller = (UnixProcess.SignalsOf("self", "SigIgn") & UnixProcess.SetOf(signal)) != 0;
-            // The holder's own handler runs on another thread, and the program can die of the signal first.
+            // Notify the holder directly. Its own handler runs on another thread, and the program can die of the signal first.
             if (!isIgnoredByCaller)
                 _holder.Send("received", signal);
-            // The holder does not report what the caller ignores, as after & in a script. The program may have a handler all the same.
+            // The holder does not report signals inherited as ignored, as after & in a script, but the program may still handle them.
             if (_start.IsApart && isIgnoredByCaller)
                 Apply(JobAction.PassToGroup, signal);
             else if ((set & UnixProcess.SetOf(signal)) != 0)
@@ -215,7 +219,7 @@ internal sealed class JobGuard : IDisposable
                 break;
             case JobAction.Kill or JobAction.Warn:
                 if (action == JobAction.Kill)
-                    _control.LeaveSession();   // as in FollowTree: the companion ends with the cgroup
+                    _control.LeaveSession();   // killing the cgroup also kills the helper shell: see FollowTree
                 _tree?.Apply(action);
                 break;
             case JobAction.List or JobAction.MarkNotReady or JobAction.Withdraw:
@@ -254,7 +258,7 @@ internal sealed class JobGuard : IDisposable
             _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked, []));
             UnixProcess.RaisePriority();   // after the start, since the program would inherit it
             _control.LeaveGroup();
-            // The program may have missed a signal during its start. Unless it has a handler by now, a second one does no harm.
+            // The program may have missed a signal during startup, so forward it. A duplicate is harmless unless it has a handler by now.
             RecordSignalsToGroup(IsProgramInGroup ? UnixProcess.SignalsOf($"{_tree.Root}", "SigCgt") : 0);
             _cgroup.Leave();
         }
@@ -273,14 +277,14 @@ internal sealed class JobGuard : IDisposable
             _tree.Signal(signal, toGroup: true);
         if (_tree?.ExitCode is null)
             return;
-        _control.LeaveSession();   // or the end of its companion could make Linux hang up the holder's group
+        _control.LeaveSession();   // otherwise the helper shell's exit could make Linux send SIGHUP to the holder's group
         _supervisor.End();
         if (_tree.AreOnlySiblingsLeft)
         {
             _control.Dispose();
             _lastResort?.Dispose();
         }
-        // /proc is no snapshot. Only a process without any child knows that nothing of the tree is left.
+        // A scan of /proc is not atomic. Only waitpid reporting no children proves that the whole tree has exited.
         if (!_tree.Reap())
             _supervisor.TreeEnded();
     }

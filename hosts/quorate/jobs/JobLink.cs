@@ -11,14 +11,14 @@ internal sealed class JobLink : IDisposable
 
     /// <summary>Takes ownership of a socket.</summary>
     /// <param name="socket">The socket.</param>
-    /// <param name="receive">Gets each message, and at last an empty one when the other process has ended.</param>
+    /// <param name="receive">Called for each message, and finally with an empty one when the other process has exited.</param>
     public JobLink(SafeFileHandle socket, Action<string[]> receive)
     {
         _socket = new(socket, FileAccess.ReadWrite, bufferSize: 0);
         Run(() =>
         {
             using var reader = new StreamReader(_socket, leaveOpen: true);
-            // A message ends with a full stop. One without it was cut off by the end of its sender.
+            // Each message ends with a period. A line without one was truncated when its sender died.
             while (reader.ReadLine() is [.. var line, '.'])
                 receive(line.Split(' '));
         }, then: () => receive([]));
@@ -29,7 +29,7 @@ internal sealed class JobLink : IDisposable
         });
     }
 
-    /// <summary>The time of the clock that all processes of a computer share.</summary>
+    /// <summary>The time since boot, which is comparable across processes.</summary>
     public static TimeSpan Now => BootTime.Instance.GetElapsedTime(0);
 
     /// <summary>Sends a message. Times are sent as ticks, and lists of raw strings as one word.</summary>

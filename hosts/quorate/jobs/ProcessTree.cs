@@ -2,14 +2,14 @@ namespace Quorate.Cli.Jobs;
 
 /// <summary>A child of this process, and all its descendants.</summary>
 /// <remarks>
-/// This process is a subreaper. So an orphan stays its descendant, whatever process group or session it enters. Older children are not part
-/// of the tree: a shell leaves them to the command that it executes, as for <c>&gt;(tee log)</c>.
+/// This process is a subreaper, so an orphan remains its descendant in any process group or session. Children that existed earlier are
+/// <i>siblings</i>, and not part of the tree. They can be inherited from a shell that execs quorate, as with <c>&gt;(tee log)</c>.
 /// </remarks>
 internal sealed class ProcessTree
 {
     private readonly List<int> _siblings = ChildrenOf(Environment.ProcessId);
     private readonly Cgroup _cgroup;
-    private int? _terminated;   // the process group that has got SIGTERM
+    private int? _terminated;   // the process group that has already received SIGTERM
 
     /// <summary>Starts a tree.</summary>
     /// <param name="cgroup">The cgroup of the job.</param>
@@ -20,7 +20,7 @@ internal sealed class ProcessTree
         (_cgroup, Root) = (cgroup, start());
     }
 
-    /// <summary>Whether /proc shows the processes by the ids that this process uses, and with their children.</summary>
+    /// <summary>Whether /proc belongs to this PID namespace, and lists each thread's children.</summary>
     public static bool CanBeSeen =>
         new DirectoryInfo("/proc/self").LinkTarget == $"{Environment.ProcessId}" && File.Exists("/proc/thread-self/children");
 
@@ -30,7 +30,7 @@ internal sealed class ProcessTree
     /// <summary>The exit code of the child, once <see cref="Reap"/> has seen its end.</summary>
     public int? ExitCode { get; private set; }
 
-    /// <summary>Whether this process has children, but none of the tree.</summary>
+    /// <summary>Whether this process still has children, but none of them belongs to the tree.</summary>
     public bool AreOnlySiblingsLeft => ChildrenOf(Environment.ProcessId) is [_, ..] children && children.TrueForAll(_siblings.Contains);
 
     /// <summary>Reaps the children that have ended. Returns whether this process has any others.</summary>
@@ -43,7 +43,9 @@ internal sealed class ProcessTree
     }
 
     /// <summary>Reaps the orphans that come from outside the tree, or records them as siblings. The child must be a subreaper.</summary>
-    /// <remarks>They come from siblings, or from anywhere in a container. The child keeps those of the tree while it lives.</remarks>
+    /// <remarks>
+    /// Such orphans descend from siblings, or from any process if this is PID 1. While the child lives, it adopts the tree's own orphans.
+    /// </remarks>
     public void FollowSiblings()
     {
         if (_siblings is [] && Environment.ProcessId != 1)
@@ -54,7 +56,9 @@ internal sealed class ProcessTree
             _siblings.AddRange(orphans);
     }
 
-    /// <summary>Records a signal to a group. What the child leaves there gets no second SIGTERM, which often aborts a cleanup.</summary>
+    /// <summary>
+    /// Records a signal to a group, so that processes left there after the child exits get no second SIGTERM, which often aborts cleanup.
+    /// </summary>
     public void Reached(int group, int signal) => _terminated = signal == UnixProcess.Terminate ? group : _terminated;
 
     /// <summary>Carries out <see cref="JobAction.Kill"/> or <see cref="JobAction.Warn"/>.</summary>
@@ -71,7 +75,7 @@ internal sealed class ProcessTree
         .Where(member => member == Root || UnixProcess.GroupOf(member) == UnixProcess.GroupOf(0)).ToList()
         .ForEach(member => UnixProcess.Signal(member, signal));
 
-    /// <summary>Sends SIGTERM to the child, and to the other processes that are found until an instant.</summary>
+    /// <summary>Sends SIGTERM to the child, and to all descendants that are found before a deadline.</summary>
     public void Terminate(TimeSpan searchEnd)
     {
         var members = Members(searchEnd).ToList();
@@ -80,10 +84,10 @@ internal sealed class ProcessTree
         members.ForEach(static member => UnixProcess.Signal(member, UnixProcess.Continue));
     }
 
-    /// <summary>Stops each process as soon as it is found, and then kills them all.</summary>
+    /// <summary>Sends SIGSTOP to each process as soon as it is found, and then SIGKILL to all of them.</summary>
     /// <remarks>
-    /// A process that runs or ends takes the processor from the search, and one that ends moves its children. Children are killed first:
-    /// Linux hangs up a group that has stopped processes when their parent ends.
+    /// Stopping comes first because running or exiting processes compete with the search for CPU, and an exit reparents children. Children
+    /// are killed before parents, because Linux sends SIGHUP and SIGCONT to a stopped group that becomes orphaned.
     /// </remarks>
     private void Kill()
     {
@@ -97,11 +101,11 @@ internal sealed class ProcessTree
                 if (UnixProcess.Signal(member, UnixProcess.Stop))
                     stopped.Add(member);
                 else
-                    _cgroup.Add(member);   // the next kill of the cgroup ends those that this process may not signal
+                    _cgroup.Add(member);   // we may not signal it, but the next cgroup kill will reach it
             stopped.Reverse();
             stopped.ForEach(static member => UnixProcess.Signal(member, UnixProcess.Kill));
         }
-        while (stopped.Count > 0);   // one of them may have ended by itself, and left a child to this process
+        while (stopped.Count > 0);   // rescan: a process may have exited during the scan, reparenting a child to this process
     }
 
     /// <summary>Prints in the background, because a full pipe must not hold up the wait for the tree.</summary>
@@ -111,10 +115,10 @@ internal sealed class ProcessTree
         + "Kill them as root.",
         Timeout.InfiniteTimeSpan));
 
-    /// <summary>Returns the processes as they are found: parents first, so that no parent acts on the end of its child.</summary>
+    /// <summary>Enumerates the tree lazily, parents first, so that a parent is signalled before it can react to a child's exit.</summary>
     /// <remarks>
-    /// The youngest child comes first, because it may be about to fork and end, as its older siblings have. But the search goes on with the
-    /// oldest, because it leads to those that keep starting the young ones.
+    /// Children are returned youngest first, because the youngest may be about to fork and exit. The search then descends into the oldest
+    /// first, because that leads to the processes that keep spawning new ones.
     /// </remarks>
     private IEnumerable<int> Members(TimeSpan? until = null, Func<int, bool>? isNew = null)
     {

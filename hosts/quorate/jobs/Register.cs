@@ -85,7 +85,7 @@ internal static class Register
         }
     }
 
-    /// <summary>Writes each state of the instance, and removes it at last. If the servers refuse it, the program ends.</summary>
+    /// <summary>Publishes each state of the instance, and finally deregisters it. If the servers reject it, stops the program.</summary>
     private static async Task KeepListed(
         ServiceRegistry registry, ChannelReader<ServiceInstance> wanted, Job job, CancellationToken withdrawn)
     {

@@ -1,23 +1,28 @@
 namespace Quorate.Cli.Jobs;
 
 /// <summary>
-/// The signals that have reached the processes of a job lately. One kill can reach the holder, its guard and their process group, and the
-/// program must get it once. This class has no clock and does no I/O.
+/// Deduplicates signals. One kill command can reach the holder, its guard and their process group, but the program must receive the signal
+/// only once. This class has no clock and does no I/O.
 /// </summary>
 internal sealed class SignalCopies
 {
-    /// <summary>How long a signal waits for its copies. systemd and timeout(1) signal the holder first, and then the others.</summary>
+    /// <summary>
+    /// How long a signal is held to detect duplicates. systemd and timeout(1) signal the holder first, and then the others.
+    /// </summary>
     public static readonly TimeSpan Wait = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>How far apart the holder and the guard may notice one signal.</summary>
+    /// <summary>The maximum gap between the holder's and the guard's reports of the same signal.</summary>
     public static readonly TimeSpan CopyDelayMax = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How late they may notice one to the group. It can be long, since a signal seldom reaches the group without them.</summary>
+    /// <summary>
+    /// How long a group signal waits for a matching report from the holder or the guard. It can be generous, because a group signal rarely
+    /// goes unreported.
+    /// </summary>
     public static readonly TimeSpan GroupDelayMax = TimeSpan.FromSeconds(5);
 
     private readonly Queue<(int Signal, TimeSpan At)> _waiting = new();
 
-    // By the number of the signal. Lead is how many more the holder has reported than the guard.
+    // Indexed by signal number. Lead is the holder's report count minus the guard's.
     private readonly (int Lead, TimeSpan Until)[] _unpaired = new (int, TimeSpan)[65];
     private readonly (int Count, TimeSpan At)[] _inGroup = new (int, TimeSpan)[65];
     private readonly TimeSpan[] _burstUntil = new TimeSpan[65], _guardUntil = new TimeSpan[65];
@@ -28,7 +33,10 @@ internal sealed class SignalCopies
     /// <summary>Records a signal to the process group, or a burst of them.</summary>
     public void ReachedGroup(int signal, TimeSpan now) => _inGroup[signal] = (InGroup(signal, now) + 1, now);
 
-    /// <summary>Records a signal to the holder or the guard. One that is not to be passed on only tells how far another has gone.</summary>
+    /// <summary>
+    /// Records a signal to the holder or the guard. Unless <paramref name="isPassed"/> is set, it is not queued for forwarding, and only
+    /// shows that the guard was reached.
+    /// </summary>
     public void Reached(int signal, bool isAtGuard, TimeSpan now, bool isPassed = true)
     {
         if (isAtGuard)
@@ -49,7 +57,7 @@ internal sealed class SignalCopies
         while (NextAt <= now)
         {
             var (signal, at) = _waiting.Dequeue();
-            // The group shows a burst as one signal, and the holder reports each of them.
+            // A burst is coalesced into one pending group signal, whereas the holder reports each signal separately.
             if (InGroup(signal, at) > 0)
             {
                 _inGroup[signal].Count--;

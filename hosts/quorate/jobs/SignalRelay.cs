@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>The signals to the holder. They go to the program while it runs, and end the command at other times.</summary>
+/// <summary>Handles the holder's signals. They are forwarded while the program runs, and otherwise abort the command.</summary>
 internal sealed class SignalRelay : IDisposable
 {
     private const int WindowChanged = 28;
@@ -16,7 +16,7 @@ internal sealed class SignalRelay : IDisposable
     public SignalRelay() => _registrations =
     [
         .. Passed.Select(signal => PosixSignalRegistration.Create((PosixSignal)signal, context => Take(context, signal))),
-        // Or .NET sets the modes of the terminal again. That undoes those of the program, and in the background it stops the group.
+        // On SIGCONT, .NET would reapply its terminal modes. That overwrites the program's, and stops a background process group.
         PosixSignalRegistration.Create((PosixSignal)UnixProcess.Continue, static context => context.Cancel = true),
     ];
 
@@ -29,7 +29,7 @@ internal sealed class SignalRelay : IDisposable
     /// <summary>The first signal that has asked the command to end; 0 if none has.</summary>
     public int Signal { get; private set; }
 
-    /// <summary>Hands each further signal to a receiver. Null ends that.</summary>
+    /// <summary>Forwards all later signals to a receiver. Null stops forwarding.</summary>
     public void PassTo(Action<int>? receiver)
     {
         lock (_gate)

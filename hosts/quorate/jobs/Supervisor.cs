@@ -9,7 +9,7 @@ internal enum JobAction
     /// <summary>Send a signal to the program alone.</summary>
     Pass,
 
-    /// <summary>Send a signal to the program's process group, which is not that of the holder.</summary>
+    /// <summary>Send a signal to the program's process group, when that differs from the holder's.</summary>
     PassToGroup,
 
     /// <summary>Send SIGTERM to the tree: the program and all its descendants.</summary>
@@ -33,11 +33,11 @@ internal enum JobAction
     /// <summary>Tell the holder that the tree is gone, so that it may end its session.</summary>
     Report,
 
-    /// <summary>Close the session of the holder, which has ended. That also removes its instance.</summary>
+    /// <summary>Close the session of a holder that has exited. This also deregisters its service instance.</summary>
     Close,
 }
 
-/// <summary>The times that the user chooses for the end of a program.</summary>
+/// <summary>The grace periods for stopping a program.</summary>
 /// <param name="Grace">From SIGTERM to SIGKILL, when the supervisor ends the tree.</param>
 /// <param name="LeaseGrace">The same when the lease is about to end.</param>
 /// <param name="KillAfter">From a SIGTERM that was passed on to SIGKILL; <see cref="Supervisor.Never"/> for no limit.</param>
@@ -49,8 +49,8 @@ internal readonly record struct JobTimes(TimeSpan Grace, TimeSpan LeaseGrace, Ti
 
     /// <summary>Returns the times for a program that runs under a lease.</summary>
     /// <remarks>
-    /// With ZooKeeper's servers, only half of a lease is left when the client asks to extend it. The grace leaves an eighth of the timeout
-    /// for the answer, or the program of a healthy holder would be stopped.
+    /// With ZooKeeper servers, only half of a lease remains when the client asks to renew it. The grace period is capped to leave an eighth
+    /// of the timeout for the reply. Otherwise a healthy holder's program would be stopped.
     /// </remarks>
     public static JobTimes UnderLease(TimeSpan sessionTimeout, TimeSpan? killAfter)
     {
@@ -69,10 +69,10 @@ internal sealed class Supervisor
 {
     public const int Interrupt = 2, Terminate = 15;
 
-    /// <summary>An instant that never comes, and to which a time can still be added.</summary>
+    /// <summary>An infinitely distant instant, small enough that adding a duration does not overflow.</summary>
     public static readonly TimeSpan Never = TimeSpan.MaxValue / 4;
 
-    /// <summary>The time between SIGKILL and the end of the lease. The system needs some of it to end all processes.</summary>
+    /// <summary>How long before the lease expires SIGKILL is sent, so that the OS has time to terminate all processes.</summary>
     public static readonly TimeSpan KillMargin = TimeSpan.FromMilliseconds(300);
 
     /// <summary>How long a tree may outlast SIGKILL before the operator is told.</summary>
@@ -81,10 +81,10 @@ internal sealed class Supervisor
     /// <summary>The longest wait for the removal of an instance. A stop must not depend on the servers.</summary>
     public static readonly TimeSpan WithdrawalMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>How many turns on a processor the host may need to kill a tree. On a busy computer, it waits for each.</summary>
+    /// <summary>How many time slices the host may need to kill a tree. On a busy machine, each incurs a scheduling delay.</summary>
     private const int TurnsToKill = 16;
 
-    /// <summary>How many times longer SIGKILL may take than SIGTERM. Processes that end take the processor from the host.</summary>
+    /// <summary>How many times longer the SIGKILL pass may take than the SIGTERM pass, because exiting processes compete for CPU.</summary>
     private const int SearchesToKill = 4;
 
     /// <summary>SIGKILL is repeated, because a process can fork while the host looks for processes.</summary>
@@ -108,21 +108,23 @@ internal sealed class Supervisor
 
     private TimeSpan TerminateAt => _isTerminated ? Never : _leaseEnd - KillMargin - _times.GetValueOrDefault().LeaseGrace;
 
-    /// <summary>A host that is kept waiting, or has a large tree, takes the time to kill it from the grace.</summary>
+    /// <summary>
+    /// The estimated time to kill the tree. It is deducted from the grace period, so a busy host or a large tree gets SIGKILL earlier.
+    /// </summary>
     private TimeSpan TimeToKill => Min(_delay * TurnsToKill + _search * SearchesToKill, _times.GetValueOrDefault().LeaseGrace);
 
     private TimeSpan KillAt => _isKilled ? _killAt : Min(_killAt, _leaseEnd - KillMargin - TimeToKill);
 
-    /// <summary>Records that it is the program's turn.</summary>
+    /// <summary>Records that the program may start.</summary>
     public void Begin(JobTimes times) => _times = times;
 
     /// <summary>Records when the lease ends, unless it is extended.</summary>
     public void LeaseEnds(TimeSpan at) => _leaseEnd = at;
 
-    /// <summary>Records how much later than planned the host has come to a decision. Only a lasting delay counts in full.</summary>
+    /// <summary>Records the host's scheduling delay in a moving average, so that a single spike has little effect.</summary>
     public void Delayed(TimeSpan delay) => _delay += ((delay > TimeSpan.Zero ? delay : TimeSpan.Zero) - _delay) / 8;
 
-    /// <summary>Returns until when the host may search for the receivers of SIGTERM. The rest of the time is for SIGKILL.</summary>
+    /// <summary>Returns the deadline for finding processes to send SIGTERM to. The remaining time is reserved for SIGKILL.</summary>
     public TimeSpan SearchEnd(TimeSpan now) => Min(NextAt, now + (_leaseEnd - KillMargin - now) / (1 + SearchesToKill));
 
     /// <summary>Records how long the host took to find the processes of the tree, and to send them SIGTERM.</summary>
@@ -138,16 +140,16 @@ internal sealed class Supervisor
     /// <summary>Records the result of a health check of the instance.</summary>
     public void Checked(bool isHealthy) => _isHealthy = isHealthy;
 
-    /// <summary>Records that the instance is removed. Callers get their time to notice from now on.</summary>
+    /// <summary>Records that the instance is deregistered, which starts the drain period.</summary>
     public void Withdrawn(TimeSpan now) => _drainedAt = Min(_drainedAt, now + _times.GetValueOrDefault().Drain);
 
-    /// <summary>Records that the tree has to end: the program has ended, or the servers have refused its instance.</summary>
+    /// <summary>Records that the tree must be terminated: the program exited, or the servers rejected its registration.</summary>
     public void End() => _mustEnd = true;
 
     /// <summary>Records that the program and all its descendants have ended.</summary>
     public void TreeEnded() => _mustEnd = _isGone = true;
 
-    /// <summary>Records that the process with the session has ended. A program that was listed drains before it ends.</summary>
+    /// <summary>Records that the process that owns the session has exited. A registered program is drained before it is stopped.</summary>
     public void HolderEnded() => (_hasHolderEnded, _isStopAsked, _mustEnd) = (true, true, _mustEnd || _listing is null);
 
     /// <summary>Adopts the tree of a guard that has ended, to kill it at once.</summary>
@@ -156,7 +158,7 @@ internal sealed class Supervisor
     /// <summary>Returns whether a signal asks a program to stop. Others, such as SIGHUP, often mean something else.</summary>
     public static bool IsStop(int signal) => signal is Interrupt or Terminate;
 
-    /// <summary>Returns what to do now, in order. The signal belongs to the actions that pass one on.</summary>
+    /// <summary>Returns the actions to perform now, in order. The signal is set only for actions that forward one.</summary>
     public List<(JobAction Action, int Signal)> Decide(TimeSpan now)
     {
         List<(JobAction, int)> actions = [];
@@ -179,7 +181,7 @@ internal sealed class Supervisor
         }
         else if (!_hasHolderEnded && First(ref _isReported))
             actions.Add((JobAction.Report, 0));
-        // A lock has to outlast its tree, and an instance has to be gone before it.
+        // A lock must be held until the process tree is gone, whereas a service instance must be deregistered first.
         if (_hasHolderEnded && (_isGone || _listing is not null) && First(ref _isClosed))
             actions.Add((JobAction.Close, 0));
         return actions;

@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>What .NET lacks to start, signal and reap processes. The numbers are those of Linux.</summary>
+/// <summary>The system calls for starting, signalling and reaping processes that .NET lacks. Constants have their Linux values.</summary>
 /// <remarks>
 /// <c>Process.Start</c> searches other folders than the PATH, and changes the environment and the signals of the child. Arguments and
 /// variables are <i>raw</i> strings here, with one character for each byte, because they need not be UTF-8.
@@ -14,16 +14,18 @@ internal static unsafe partial class UnixProcess
 
     private const int NoSuchProcess = 3, NotExecutable = 8, NoAccess = 13, NotAFolder = 20;
 
-    /// <summary>The signals that children ignore, because the caller did. A process that ignores SIGCHLD would get no exit codes.</summary>
+    /// <summary>
+    /// The signals that the caller ignored, and children inherit as ignored. Excludes SIGCHLD: ignoring it discards exit codes.
+    /// </summary>
     private static readonly ulong Ignored = (Recorded("_QUORATE_CALLER_IGNORES") ?? 0) & ~SetOf(Child);
 
-    /// <summary>The variables with which this process was started, raw, and without those that it has set.</summary>
+    /// <summary>The initial environment of this process as raw strings, without later changes.</summary>
     public static string[] Variables => ReadRaw("/proc/self/environ");
 
     /// <summary>The signals that the caller has blocked.</summary>
     public static ulong CallerBlocks => Recorded("_QUORATE_CALLER_BLOCKS") ?? SignalsOf("thread-self", "SigBlk");
 
-    /// <summary>Returns the raw form of a text.</summary>
+    /// <summary>Converts text to a raw string, with one character for each UTF-8 byte.</summary>
     public static string Raw(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Returns the raw form of the last arguments of this process, or of words that were typed into quorate shell.</summary>
@@ -48,7 +50,7 @@ internal static unsafe partial class UnixProcess
     /// <param name="variables">Its whole environment, raw.</param>
     /// <param name="blocked">The signals that are blocked in it.</param>
     /// <param name="inherited">Descriptors of this process, and their numbers in the program.</param>
-    /// <param name="isApart">Whether it is born in a new session.</param>
+    /// <param name="isApart">Whether to start it in a new session (setsid).</param>
     /// <param name="reset">The signals that it does not ignore, even if the caller of this process did.</param>
     /// <returns>The process id.</returns>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
@@ -88,8 +90,10 @@ internal static unsafe partial class UnixProcess
     public static SafeFileHandle Inherit(int descriptor) =>
         Control(descriptor, 2, 1) == 0 ? new(descriptor, ownsHandle: true) : throw new Win32Exception(Marshal.GetLastPInvokeError());
 
-    /// <summary>Writes to the caller's standard error, unless that fails or has no room within <paramref name="wait"/>.</summary>
-    /// <remarks>If the caller has closed it, descriptor 2 is one of this process, such as a socket. Those have FD_CLOEXEC.</remarks>
+    /// <summary>
+    /// Writes to the inherited standard error. Drops the text on failure, or if it is not writable within <paramref name="wait"/>.
+    /// </summary>
+    /// <remarks>If the caller closed stderr, this process may have reused descriptor 2, as for a socket. FD_CLOEXEC reveals that.</remarks>
     public static void WriteError(byte[] text, TimeSpan wait)
     {
         if (Control(2, 1, 0) != 0)
@@ -97,7 +101,7 @@ internal static unsafe partial class UnixProcess
         Span<int> polled = [2, 4];   // a pollfd with POLLOUT
         int ready;
         while ((ready = Poll(polled, 1, (int)wait.TotalMilliseconds)) < 0)
-            Thread.Yield();   // a signal has ended the wait
+            Thread.Yield();   // interrupted by a signal (EINTR)
         if (ready > 0)
             _ = Write(2, text, text.Length);
     }
@@ -112,11 +116,13 @@ internal static unsafe partial class UnixProcess
             throw new Win32Exception(Marshal.GetLastPInvokeError());
     }
 
-    /// <summary>Lets this process use its files in /proc, which are root's if it has two user ids or file capabilities.</summary>
-    /// <remarks>This is PR_SET_DUMPABLE. Linux still refuses a debugger that has fewer ids or capabilities.</remarks>
+    /// <summary>
+    /// Regains access to /proc/self, which root owns if the real and effective user ids differ or the binary has capabilities.
+    /// </summary>
+    /// <remarks>This is PR_SET_DUMPABLE. Linux still denies ptrace to a less privileged process.</remarks>
     public static void OwnProcFiles() => _ = ControlProcess(4, 1, 0, 0, 0);
 
-    /// <summary>Puts the group of this process into the foreground of its terminal, if the group that is there has ended.</summary>
+    /// <summary>Makes this process's group the terminal's foreground group, if the current foreground group no longer exists.</summary>
     public static void InheritTerminal(int foreground)
     {
         const int block = 0, restore = 2, closeOnExec = 0x80000;
@@ -146,14 +152,14 @@ internal static unsafe partial class UnixProcess
     /// <summary>Waits for one of a set of signals that all threads block, and returns it.</summary>
     public static int Await(ulong signals) => AwaitSignal(Padded(signals), out var signal) == 0 ? signal : Child;
 
-    /// <summary>Ends this process by the default action of a signal. Returns in the first process of a container.</summary>
+    /// <summary>Terminates this process through a signal's default action. Returns if this is PID 1, which ignores such signals.</summary>
     public static void DieOf(int signal)
     {
         SetAction(signal, Padded(0), null);
         Signal(Environment.ProcessId, signal);
     }
 
-    /// <summary>Sends a signal to a process, if it exists and this process may; 0 is the group of this process.</summary>
+    /// <summary>Sends a signal to a process, if it exists and permissions allow. 0 means this process's group.</summary>
     /// <returns>Whether the signal was sent.</returns>
     public static bool Signal(int process, int signal) => SendSignal(process, signal) == 0;
 
@@ -202,7 +208,7 @@ internal static unsafe partial class UnixProcess
             var next = (nint)text;
             for (var i = 0; i < all.Length; next += all[i++].Length + 1)
                 starts[i] = next;
-            // A child inherits an ignored signal, and posix_spawn has no other way to it. .NET gets its handlers back at once.
+            // posix_spawn cannot set a signal to ignored, so ignore it here briefly for the child to inherit, then restore .NET's handler.
             var former = Enumerable.Range(1, 64).Where(static signal => (Ignored & SetOf(signal)) != 0)
                 .Select(static signal => (Signal: signal, Action: Padded(0))).ToList();
             former.ForEach(static each => SetAction(each.Signal, Padded(ignore), each.Action));

@@ -16,7 +16,7 @@ static void record(const char *variable, uint64_t signals)
     setenv(variable, text, 1);
 }
 
-// The functions of libc hide the signals 32 and 33.
+// Uses raw system calls, because the libc wrappers hide signals 32 and 33.
 __attribute__((constructor)) static void note_caller_signals(void)
 {
     uint64_t ignored = 0, blocked = 0;
@@ -29,7 +29,7 @@ __attribute__((constructor)) static void note_caller_signals(void)
     record("_QUORATE_CALLER_BLOCKS", blocked);
 }
 
-// The caller's ulimit -v binds quorate, too. glibc would reserve 64 MiB for each thread that allocates.
+// The caller's ulimit -v also applies to quorate. Use one malloc arena, or glibc would reserve 64 MiB for each allocating thread.
 __attribute__((constructor)) static void save_address_space(void)
 {
 #ifdef M_ARENA_MAX

@@ -1,7 +1,7 @@
 namespace Quorate.Cli;
 
 /// <summary>The data folders that servers and importers have locked in this container.</summary>
-/// <remarks>A command in the container sees the variables of such a process, but neither its zoo.cfg nor its options.</remarks>
+/// <remarks>A command run in the container shares the server's environment, but does not know its zoo.cfg or options.</remarks>
 internal static class ContainerFolders
 {
     /// <summary>Returns the one data folder that is in use; null outside of the image, and if there are none or several.</summary>
@@ -9,7 +9,7 @@ internal static class ContainerFolders
     {
         if (!Package.Of(Environment.GetEnvironmentVariables()).IsImage)
             return null;
-        // Other containers can share the processes, but then their folders are not locked here.
+        // With a shared PID namespace, other containers' processes are visible too, but their paths are not locked in this container.
         var locked = DiskErrors.ReadOr([], static () => Directory.GetDirectories("/proc"))
             .Where(SharesNetwork).Select(FindLockedFolder).OfType<string>().Distinct().Where(IsLocked).ToArray();
         return locked is [var only] ? only : null;
@@ -17,7 +17,9 @@ internal static class ContainerFolders
 
     private static bool SharesNetwork(string process) => TargetOf($"{process}/ns/net") == TargetOf("/proc/self/ns/net");
 
-    /// <summary>A process locks its dataDir before its dataLogDir, and before it opens any connection.</summary>
+    /// <summary>
+    /// Returns the directory of a process's first open lock file. A server locks dataDir before dataLogDir, and before opening connections.
+    /// </summary>
     private static string? FindLockedFolder(string process) => DiskErrors.ReadOr(null, () => Path.GetDirectoryName(
         Directory.EnumerateFileSystemEntries($"{process}/fd").Select(TargetOf).FirstOrDefault(IsLockFile)));
 

@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Operating;
 
-/// <summary>Finds the data folder of the server that an operator means.</summary>
+/// <summary>Resolves the data directory of the server that a command targets.</summary>
 internal static class MemberFolder
 {
     /// <summary>What the help says about a command without --dir.</summary>
@@ -16,15 +16,15 @@ internal static class MemberFolder
     public static Option<string?> Option() =>
         new("--dir") { Description = $"The server's data directory or zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
 
-    /// <summary>Creates the option --server, which the commands for znodes have, only to say what to do instead.</summary>
+    /// <summary>Creates a hidden --server option, which only tells users who know it from the znode commands to use --dir.</summary>
     public static Option<string?> RefusedServer() => new("--server", "-s")
     {
         Hidden = true,
         Validators = { static result => result.AddError("This command has no --server. Run it on a member's host with --dir PATH.") },
     };
 
-    /// <summary>Returns the place that the option or the argument names.</summary>
-    /// <exception cref="StartRefusedException">They name two.</exception>
+    /// <summary>Returns the path from either --dir or the positional argument.</summary>
+    /// <exception cref="StartRefusedException">The two conflict, or the argument is an unknown option.</exception>
     public static string? Either(string? option, string? argument)
     {
         if (argument is ['-', '-', ..])
@@ -84,7 +84,7 @@ internal static class MemberFolder
         var (data, journal) = File.Exists(config) ? Read(config) : (place, null);
         SafePaths.RefusePlanted(data);
 
-        // Another user may have put a zoo.cfg into the folder, to lead the command elsewhere.
+        // Another user may have planted a zoo.cfg in the directory to redirect the command.
         if (!isFile && FileStatus.Of(config, followsLink: false)?.IsForeign(data) == true)
             throw new StartRefusedException(
                 $"{config} and its dataDir, {data}, are owned by different users. If you meant that directory, specify it directly.");
@@ -97,7 +97,10 @@ internal static class MemberFolder
             throw new StartRefusedException($"{file} is a symlink to {target}, which this user cannot access. Check that it is mounted.");
     }
 
-    /// <summary>As <see cref="Find"/>, but another file is a backup, and a folder may be a copy whose zoo.cfg names the original.</summary>
+    /// <summary>
+    /// Like <see cref="Find"/>, but treats a non-configuration file as a backup. Ignores a zoo.cfg inside a directory, because the
+    /// directory may be a copy whose zoo.cfg points to the original.
+    /// </summary>
     /// <param name="place">What the argument or the option names.</param>
     /// <param name="isOption">Whether the place is from --dir. A file after --dir is a configuration, and never a backup.</param>
     public static (string Path, string? DataLogDir) FindData(string? place, bool isOption)
@@ -126,7 +129,7 @@ internal static class MemberFolder
     {
         if (Shell?.GetValue<string?>("--dir") is { } place)
             return Find(place);
-        // The server on this machine may belong to another ensemble.
+        // Do not fall back to the local server, which may belong to a different cluster than the shell's.
         if (Shell?.GetResult("--server") is System.CommandLine.Parsing.OptionResult { Implicit: false })
             throw new StartRefusedException("This command does not use the shell's --server. Specify a local server: --dir PATH.");
         if (ContainerFolders.FindOnly() is { } running)

@@ -8,7 +8,7 @@ internal static class MembersCommand
 {
     private const int ChangeSeconds = 15, ReplaceSeconds = 600;
 
-    /// <summary>A shell cuts a line without quotes at its semicolon, so the port may be missing by mistake.</summary>
+    /// <summary>The warning for a server line without a client port. A shell cuts an unquoted line at its semicolon.</summary>
     private const string AddressesHidden = "That line has no client port, so /zookeeper/config no longer lists any client addresses. "
         + "To list them again, repeat the command with ;CLIENTPORT, and quote the line.";
 
@@ -68,7 +68,7 @@ internal static class MembersCommand
 
     private static async Task<int> Add(RunningMember member, ServerSpec[] joining, int seconds, DataOutput output, CancellationToken cancel)
     {
-        ServerStatus? before = null;   // null until the member list has the lines
+        ServerStatus? before = null;   // the status before the change; null until the change has succeeded
         var code = await Repeat(AddAndVerify, seconds, output, cancel);
         if (code == 0 || before is null)
             return code;
@@ -89,8 +89,10 @@ internal static class MembersCommand
         }
     }
 
-    /// <summary>Gives members their former lines back after a change that has not worked. Says what the member list has then.</summary>
-    /// <remarks>Only the change shows whether an address works. A wrong one would cut the member off at its next restart.</remarks>
+    /// <summary>Reverts members' server lines after a change failed verification. Returns a description of the resulting list.</summary>
+    /// <remarks>
+    /// A new address can be tested only after the change. If a wrong one stayed, the next restart would isolate the member.
+    /// </remarks>
     private static async Task<string> RestoreLines(
         RunningMember member, ServerStatus before, ServerSpec[] joining, CancellationToken cancel)
     {
@@ -117,7 +119,7 @@ internal static class MembersCommand
         return new(server.Member.Id.Value, $"{server.Member.PeerAddress}{role}{clients}");
     }
 
-    /// <summary>Puts lines into the member list. Returns why that is not possible now; null if it is done.</summary>
+    /// <summary>Adds server lines to the member list. Returns what blocks the change; null on success.</summary>
     private static async Task<ChangeObstacle?> TryAdd(
         RunningMember member, ServerStatus status, ServerSpec[] joining, CancellationToken cancel)
     {
@@ -138,7 +140,7 @@ internal static class MembersCommand
 
     private static bool HasClientPort(ServerSpec server) => server.Member.ClientAddress is not "";
 
-    /// <summary>Tries the address of a line, and asks the server there. Returns why the line must not be added; null if it may.</summary>
+    /// <summary>Probes and examines the server at a line's address. Returns why it must not be added; null if it may be.</summary>
     private static async Task<ChangeObstacle?> FindObstacle(
         RunningMember member, ServerStatus status, ServerSpec line, CancellationToken cancel)
     {
@@ -162,9 +164,11 @@ internal static class MembersCommand
         return ChangeRules.CheckNewAddress(status, server, failure?.Fault);
     }
 
-    /// <summary>Removes new members that are unfit: with TLS, a server can report only once it is added.</summary>
-    /// <returns>Why some are unfit that could not be removed; null if none is unfit.</returns>
-    /// <exception cref="ArgumentException">They are removed, and the command has failed.</exception>
+    /// <summary>
+    /// Removes just-added members that fail the newcomer checks. With TLS, a server can be examined only once it is added.
+    /// </summary>
+    /// <returns>The failed checks if the removal did not succeed; null if all members passed.</returns>
+    /// <exception cref="ArgumentException">Members were removed again, so the command fails.</exception>
     private static async Task<ChangeObstacle?> RemoveUnfit(
         RunningMember member, ServerStatus before, ServerSpec[] added, CancellationToken cancel)
     {
@@ -197,7 +201,7 @@ internal static class MembersCommand
         }
         catch (ArgumentException)
         {
-            return false;   // as for a way back to a single voter
+            return false;   // for example, if the undo would leave a single voter
         }
     }
 
@@ -228,7 +232,7 @@ internal static class MembersCommand
     /// <summary>Says what is left to do for a new member.</summary>
     private static string DescribeAdded(ServerSpec server, ServerStatus before, ServerStatus after)
     {
-        // Where keys set the ports for clients, one in a server line contradicts them, or opens a port without TLS.
+        // If client ports are set by separate keys, a port in the server line would conflict with them, or open a plaintext port.
         var hasPortKeys = before.Self is { ClientAddress: "" } or { Host.Clients: null };
         var isOnlySecure = ChangeRules.Find(after, server.Member)?.Host is { Clients: null };
         var line = $"{LineOf(server)}";
@@ -306,7 +310,7 @@ internal static class MembersCommand
                     $"Waiting for a server with a new disk to connect. {MemberRules.Explain(replaced, status)}");
             if (replaced.HasOtherDisk)
             {
-                // A line without addresses accepts the server that runs with this id.
+                // A reconfig entry without addresses tells the leader to accept the new disk of the server with this id.
                 if (!await TryChange(member, new() { Joining = [new(id, "")] }, VotersBut(status, []), cancel))
                     return Attempt.Blocked(new("Too few of the other voters are healthy.", "See: quorate status"));
                 isAccepted = true;
@@ -375,11 +379,11 @@ internal static class MembersCommand
     {
         if (attempt.Obstacle is not { } obstacle)
             return attempt.Text;
-        // Most changes are done within seconds, and advice would only alarm.
+        // Omit the remedy at first. Most changes complete within seconds, and it would alarm the operator needlessly.
         return waited.TotalSeconds < ChangeSeconds ? $"Waiting: {obstacle.Detail}" : $"Waiting: {obstacle}";
     }
 
-    /// <summary>Returns the state of a server through which the members can be changed.</summary>
+    /// <summary>Returns the status unchanged, or throws if the membership cannot be changed through this server.</summary>
     private static ServerStatus Changeable(ServerStatus status, int? replaced = null)
     {
         if (ChangeRules.FindRefusal(status, replaced) is { } refusal)
@@ -393,7 +397,9 @@ internal static class MembersCommand
             throw new ArgumentException($"Autopilot reads the member list from {file}. Edit that file on all members.");
     }
 
-    /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>
+    /// <summary>
+    /// Sends a reconfig. Returns false if the new configuration lacks a healthy quorum, or another change is in progress.
+    /// </summary>
     private static async Task<bool> TryChange(RunningMember member, EnsembleChange change, int voters, CancellationToken cancel)
     {
         try
@@ -417,7 +423,7 @@ internal static class MembersCommand
         }
     }
 
-    /// <summary>Says why the leader may have found a change invalid, which would leave a number of voters.</summary>
+    /// <summary>Returns the likely reason why the leader rejected a change, given how many voters it would leave.</summary>
     private static string ExplainBadChange(EnsembleChange change, int voters)
     {
         const string Ports = "each port on a host can be used only once: see quorate members list. "

@@ -13,8 +13,8 @@ internal static class OperatorCommand
 
     /// <summary>Creates a command.</summary>
     /// <param name="name">The name.</param>
-    /// <param name="description">The description. Its first sentence stands in the list of all commands.</param>
-    /// <param name="symbols">The arguments and options. A command without an argument takes the place of the server as one.</param>
+    /// <param name="description">The description. Its first sentence appears in the command list.</param>
+    /// <param name="symbols">The arguments and options. If there is no argument, a positional alternative to --dir is added.</param>
     /// <param name="run">The work. Returns the exit code.</param>
     public static Command Create(
         string name, string description, IReadOnlyList<Symbol> symbols,

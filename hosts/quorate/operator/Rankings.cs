@@ -2,7 +2,7 @@ using Quorate.Kernel.Scans;
 
 namespace Quorate.Cli.Operating;
 
-/// <summary>quorate sessions and quorate du: show who and what uses the most.</summary>
+/// <summary>quorate sessions and quorate du: rank sessions and subtrees by resource usage.</summary>
 internal static class Rankings
 {
     public static Command Sessions()

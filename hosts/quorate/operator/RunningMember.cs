@@ -36,7 +36,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public async Task<bool> Serves(CancellationToken cancel) => await Call("serves", cancel) == Ready;
 
-    /// <summary>Returns why the server cannot reach another one with an id at a peer address; null if it can.</summary>
+    /// <summary>Asks the server to connect to a peer with this id and address. Returns the failure; null on success.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public async Task<ProbeFailure?> Probe(int id, string address, CancellationToken cancel)
     {
@@ -46,7 +46,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         return failure;
     }
 
-    /// <summary>Returns what speaks against a server as a new member, if it is connected with this one.</summary>
+    /// <summary>Returns any reasons not to add a prospective member, provided that it is connected to this server.</summary>
     public async Task<NewcomerStatus> Examine(int id, CancellationToken cancel) =>
         JsonSerializer.Deserialize(await Call($"examine {id}", cancel), ControlJson.Default.NewcomerStatus)!;
 
@@ -103,14 +103,14 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         }
     }
 
-    /// <summary>Returns the transport for sessions as the operator of a server, who may do everything.</summary>
+    /// <summary>Returns a transport that opens superuser sessions through the control socket.</summary>
     public static TcpTransport TransportTo(string folder) => new(folder, async (_, closed) =>
     {
         using var member = new RunningMember(folder, TimeSpan.Zero);
         return await member.OpenClient(closed);
     });
 
-    /// <summary>Opens a session as the operator of the server, who may do everything.</summary>
+    /// <summary>Opens a superuser session through the control socket.</summary>
     /// <exception cref="ConnectionLossException">The ensemble opened no session.</exception>
     public ValueTask<QuorateSession> OpenSession(CancellationToken cancel) => QuorateSession.ConnectAsync(
         new QuorateOptions
@@ -161,7 +161,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private async Task<Socket> OpenClient(CancellationToken cancel)
     {
         var socket = await Send("client", cancel);
-        // Byte by byte, because what follows the line is for the session.
+        // Read byte by byte, to avoid consuming session data that follows the reply line.
         var next = new byte[1];
         do
             if (await socket.ReceiveAsync(next, cancel) == 0)
@@ -179,7 +179,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         return await OnlyReply(reader, ReplyTimeout, cancel);
     }
 
-    /// <summary>Waits a limited time for a reply, because the system accepts the connection also for a server that is frozen.</summary>
+    /// <summary>Reads a reply with a timeout, because the OS accepts connections even if the server is hung.</summary>
     private async Task<string> OnlyReply(StreamReader reader, TimeSpan timeout, CancellationToken cancel)
     {
         try

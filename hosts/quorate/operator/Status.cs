@@ -100,7 +100,7 @@ internal static class Status
             output.Line($"problem   {problem.Code}: {problem.Text}");
     }
 
-    /// <summary>Where the member says that it listens. The member list can lack that address, or have another one.</summary>
+    /// <summary>Returns the client addresses that a member reports. The address in the member list may be missing or different.</summary>
     private static string ClientsAt(MemberStatus member) => member.Host is null or { Clients: null, SecureClients: null }
         ? member.ClientAddress : string.Join(", ", new[] { member.Host.Clients, member.Host.SecureClients }.OfType<string>()
             .Select(static bound => bound is "" ? "not open" : bound.Replace("*", "0.0.0.0", StringComparison.Ordinal)));

@@ -4,13 +4,13 @@ namespace Quorate.Cli;
 
 /// <summary>Writes log messages to standard error.</summary>
 /// <remarks>
-/// A separate thread writes the lines, since a paused terminal must not block the server. With an audit log, <see cref="LogPacer"/> lets
-/// writes wait for it. Lines are dropped only if the stream fails, or takes so little that they fill their share of the memory. Their
-/// number is logged as soon as the stream works again.
+/// A separate thread writes the lines, since a paused terminal must not block the server. With an audit log, <see cref="LogPacer"/> applies
+/// backpressure to client writes. Lines are dropped only if the stream fails, or is so slow that the queue exceeds its memory budget. The
+/// number of dropped lines is logged as soon as the stream recovers.
 /// </remarks>
 internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
 {
-    /// <summary>The bytes of lines that are collected for one write. With the last line they fit into one page of a pipe.</summary>
+    /// <summary>The batch size that triggers a write. It leaves space for the last line within one page of a pipe.</summary>
     private const int WriteBytes = 3072;
 
     private const int StandardError = 2, Writable = 4, Interrupted = 4, WouldBlock = 11;
@@ -53,7 +53,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
             Interlocked.Increment(ref _dropped);
     }
 
-    /// <summary>Tells a server from now on which lines of its audit log have left the queue.</summary>
+    /// <summary>Starts reporting to a server's audit cursor which audit lines have left the queue.</summary>
     public void ReportTo(AuditCursor audit) => (_audit = audit).Queue = _pacer;
 
     public void Dispose()
@@ -65,7 +65,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     private void WriteLines()
     {
         var batch = new ArrayBufferWriter<byte>(2 * WriteBytes);
-        AuditPosition? unsettled = null;   // the last line that has left the queue, while missing ones are not reported
+        AuditPosition? unsettled = null;   // the last dequeued audit line; held back until any gaps have been reported
         var interval = RetryInterval;
         for (var isOver = false; !isOver; batch.ResetWrittenCount())
         {
@@ -96,11 +96,11 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
         }
     }
 
-    /// <summary>Writes lines. If that fails, those that the stream has not taken whole count as dropped.</summary>
+    /// <summary>Writes lines. On failure, each line that was not written completely counts as dropped.</summary>
     private bool Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
     {
         _audit?.Tries(hasSucceeded: false);
-        // The lines count from the write on. If that had to wait for room, a kill would lose them.
+        // Wait for space first. Audit lines are marked as written just before the write, so a kill while it blocks would lose them.
         WaitForRoom();
         ReadOnlySpan<byte> lineEnd = _isTorn ? "\n"u8 : [], rest = lines;
         try
@@ -115,7 +115,8 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // the last: ulimit -f
         {
             _isTorn = true;
-            // A single line can stand for many that were dropped, and an exception has many lines.
+            // Count the unwritten lines if each is one message. A "Dropped" notice stands for many messages, and an exception can span
+            // lines.
             Interlocked.Add(ref _dropped, lines.Count("\n"u8) == count ? rest.Count("\n"u8) : count);
         }
         return !_isTorn;
@@ -124,10 +125,10 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     private static void WaitForRoom()
     {
         while (OperatingSystem.IsLinux() && Poll([StandardError, Writable], 1, timeout: -1) < 0)
-            Thread.Yield();   // a signal has ended the wait
+            Thread.Yield();   // interrupted by a signal (EINTR)
     }
 
-    /// <summary>The stream of the console hides that a pipe has no reader, and waits while the standard output is blocked.</summary>
+    /// <summary>Uses write(2) on Linux, because the console stream ignores a broken pipe, and blocks while stdout is blocked.</summary>
     private void Send(ref ReadOnlySpan<byte> bytes)
     {
         if (!OperatingSystem.IsLinux())
@@ -141,7 +142,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
                 throw new IOException(Marshal.GetLastPInvokeErrorMessage());
     }
 
-    /// <summary>Whether the stream is a file that ends within a line, as after an earlier process on a full disk.</summary>
+    /// <summary>Whether stderr is a file that ends with a partial line, for example because a previous process ran out of disk.</summary>
     private static bool EndsWithinLine() => DiskErrors.ReadOr(false, static () =>
     {
         const string Own = "/proc/self/fd/2";

@@ -95,7 +95,7 @@ internal static class Ensemble
         return file;
     }
 
-    /// <summary>Returns the first port from the default on at which enough ports are free for clients and for members.</summary>
+    /// <summary>Returns the start of the first free range of client and peer ports, at or above the default.</summary>
     private static int FreePorts(int count)
     {
         for (var first = FirstPort; first < FirstPort + PeerPorts; first += PortStep)
@@ -150,7 +150,7 @@ internal static class Ensemble
             await Task.Delay(LookEvery);
     }
 
-    /// <summary>Writes the log of a member to its file until it ends. An end that you have not asked for is reported.</summary>
+    /// <summary>Copies a member's output to its log file until it exits, and reports an unexpected exit.</summary>
     private static async Task Follow(LocalMember member, bool isVerbose, CancellationToken stop)
     {
         var last = "";

@@ -4,7 +4,7 @@ namespace Quorate.Cli;
 
 /// <summary>A member of an ensemble on this machine: a folder with its configuration, and the process that serves it.</summary>
 /// <param name="id">The id of the member.</param>
-/// <param name="folder">The folder, with zoo.cfg and the folder data, which contains myid.</param>
+/// <param name="folder">The member's directory, which contains zoo.cfg and data/myid.</param>
 internal sealed class LocalMember(byte id, string folder)
 {
     private const string ConfigName = "zoo.cfg";

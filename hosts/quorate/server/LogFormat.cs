@@ -14,7 +14,7 @@ internal enum LogFormat
 /// <summary>Chooses the format of the log.</summary>
 internal static class LogFormats
 {
-    /// <summary>The file that standard error is. Its target has the form socket:[INODE].</summary>
+    /// <summary>The symlink for standard error. Under journald, its target has the form socket:[INODE].</summary>
     private const string StandardError = "/proc/self/fd/2";
 
     /// <summary>Returns <see cref="LogFormat.Journald"/> if stderr goes to the journal, else <see cref="LogFormat.Text"/>.</summary>

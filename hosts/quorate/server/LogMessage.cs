@@ -17,7 +17,7 @@ internal readonly record struct LogMessage(
 
     private readonly DateTimeOffset _time = DateTimeOffset.Now;
 
-    /// <summary>Returns the message as one line. An exception is part of it, because its text could otherwise forge another.</summary>
+    /// <summary>Formats the message and its exception as a single line, so that exception text cannot forge another log entry.</summary>
     public string In(LogFormat format) => format switch
     {
         LogFormat.Json => Json(),

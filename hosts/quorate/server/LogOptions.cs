@@ -30,7 +30,7 @@ internal sealed class LogOptions
         logging.Services.AddSingleton<ILoggerProvider>(_ => new ConsoleLog(format));
         if (parsed.GetValue(_level) is { Length: > 0 } level)
             LogThreshold.TrySet(level);
-        logging.SetMinimumLevel(LogLevel.Debug);   // the log itself decides, since its level can change
+        logging.SetMinimumLevel(LogLevel.Debug);   // ConsoleLog does the filtering, since its level can change at run time
         // The command prints its own messages instead of those of the generic host.
         logging.AddFilter("Microsoft", LogLevel.None);
     }

@@ -18,7 +18,7 @@ internal static class Serve
     /// <summary>SIGXFSZ, on Linux and macOS.</summary>
     private const PosixSignal FileSizeExceeded = (PosixSignal)25;
 
-    /// <summary>Kept, because the working folder can be deleted while the server runs, as that of a former release.</summary>
+    /// <summary>Cached, because the working directory can be deleted while the server runs, for example with an old release.</summary>
     private static readonly Lazy<string> SettingsPath = new(static () => Path.GetFullPath(SettingsName));
 
     /// <summary>The keys that the help shows. The options for all other keys work too.</summary>
@@ -76,14 +76,14 @@ internal static class Serve
     private static ServerOptions AddConsole(ServerOptions options, bool evenWithFile) =>
         options.ConfigFile is null || evenWithFile ? options with { Http = options.HttpWithConsole ?? options.Http } : options;
 
-    /// <summary>Returns the data folder that the command uses in the current folder if it gets no arguments.</summary>
+    /// <summary>Returns the data directory that quorate serve would use here without arguments.</summary>
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
     public static string DataDir() => Configure(null, [], ignoresJvm: true).DataDir;
 
     /// <summary>Runs a server until it is stopped. Returns the exit code.</summary>
     public static async Task<int> Run(Func<ServerOptions> configure, Action<ILoggingBuilder> log, CancellationToken cancellation)
     {
-        // A write beyond ulimit -f then fails with an error that is logged. By default the signal kills the process without a message.
+        // Ignore SIGXFSZ, so that a write beyond ulimit -f fails with a logged error instead of silently killing the process.
         using var limit = OperatingSystem.IsWindows()
             ? null
             : PosixSignalRegistration.Create(FileSizeExceeded, static signal => signal.Cancel = true);
@@ -125,11 +125,13 @@ internal static class Serve
         return server.Failure is null ? 0 : Failed;
     }
 
-    /// <summary>Adds the HTTP ports. This method stands alone so that ASP.NET Core is loaded only if it is needed.</summary>
+    /// <summary>Adds the HTTP ports. Not inlined, so that ASP.NET Core is loaded only if it is needed.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static void AddHttpPorts(IServiceCollection services, ServerOptions options) => services.AddHttpPorts(options);
 
-    /// <summary>Returns the address of the web console, if it is open. This method stands alone for the same reason.</summary>
+    /// <summary>
+    /// Returns the web console's address, if it is open. Not inlined, so that ASP.NET Core is loaded only if it is needed.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static IPEndPoint? ConsoleOf(IServiceProvider services) => services.GetService<HttpPorts>()?.ConsoleEndpoint;
 

@@ -9,7 +9,7 @@ internal static class StartupMessage
     /// <summary>The text before the address of the web console.</summary>
     public const string ConsoleRow = "  console  ";
 
-    /// <summary>What a user needs to know before typing quorate, as after dotnet run; null if the PATH has the program.</summary>
+    /// <summary>A hint for when quorate is not on the PATH, as after dotnet run; otherwise null.</summary>
     public static string? PathAdvice => IsOnPath() ? null : $"quorate is not on your PATH. Add {AppContext.BaseDirectory}";
 
     public static void WriteWithoutPort()

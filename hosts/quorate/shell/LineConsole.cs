@@ -2,8 +2,8 @@ using PrettyPrompt.Consoles;
 
 namespace Quorate.Cli.Shell;
 
-/// <summary>A terminal on which each pasted line is entered by itself.</summary>
-/// <remarks>The prompt takes all keys that are available at once for one pasted text, and would put its line ends into the line.</remarks>
+/// <summary>A console that submits each line of a multi-line paste separately.</summary>
+/// <remarks>PrettyPrompt treats all buffered keys as a single paste, and would insert the line breaks into one command.</remarks>
 internal sealed class LineConsole : SystemConsole, IConsole
 {
     private static readonly ConsoleKeyInfo Enter = new('\r', ConsoleKey.Enter, shift: false, alt: false, control: false);
@@ -12,8 +12,8 @@ internal sealed class LineConsole : SystemConsole, IConsole
     private bool _hasEntered;
 
     /// <summary>
-    /// The lowest row that the prompt can have, as it keeps the rows below free. The terminal is not asked: if it does not answer, .NET
-    /// adds random bytes to the input.
+    /// Assumes that the prompt is on its lowest possible row, just above the completion list. Querying the terminal is unsafe: if it does
+    /// not answer, .NET adds random bytes to the input.
     /// </summary>
     int IConsole.CursorTop => Math.Max(0, WindowHeight - 1 - (int)(WindowHeight * ShellPrompt.ListHeight));
 
@@ -29,7 +29,9 @@ internal sealed class LineConsole : SystemConsole, IConsole
         return _hasEntered ? Enter : key;
     }
 
-    /// <summary>Returns whether a key waits. Drops the marks around a paste, which an earlier program may have left switched on.</summary>
+    /// <summary>
+    /// Returns whether a key is available. Strips bracketed paste markers, which an earlier program may have left enabled.
+    /// </summary>
     private bool ReadAvailable()
     {
         while (KeyAvailable && (_keys is [] || !EndsLine(_keys[^1])))

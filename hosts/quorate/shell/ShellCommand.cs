@@ -8,11 +8,11 @@ internal static partial class ShellCommand
     /// <summary>The line that ends the shell.</summary>
     public const string Quit = "quit";
 
-    private const int CutLineBytes = 4095;   // what a terminal in its line mode keeps of a longer line
+    private const int CutLineBytes = 4095;   // a terminal in canonical mode truncates lines to this length
     private const char ByteOrderMark = '\ufeff';   // editors on Windows begin a script with it
 
     /// <summary>Creates the command.</summary>
-    /// <param name="root">The command with all others.</param>
+    /// <param name="root">The root command, which parses each line.</param>
     public static Command Command(RootCommand root)
     {
         var command = new Command("shell", """
@@ -49,7 +49,7 @@ internal static partial class ShellCommand
         MemberFolder.Shell = parsed;
         // The prompt cannot draw on a terminal without a size, such as a serial console.
         var prompt = Console.IsInputRedirected || Console.WindowWidth == 0 ? null : new ShellPrompt(root);
-        _ = Console.IsInputRedirected || Console.KeyAvailable;   // ends the line mode, in which a terminal cuts a long paste
+        _ = Console.IsInputRedirected || Console.KeyAvailable;   // leaves canonical mode, in which a terminal truncates a long paste
         while (true)
         {
             if (SessionOptions.Shared is not { Ended.IsCompleted: false })
@@ -60,7 +60,7 @@ internal static partial class ShellCommand
             }
             if ((prompt is null ? Console.ReadLine()?.TrimStart(ByteOrderMark) : await prompt.Read()) is not { } line)
                 return 0;
-            var matches = Word().Matches(Regex.Replace(line, @"\e\[20[01]~", ""));   // another program may have left pastes bracketed
+            var matches = Word().Matches(Regex.Replace(line, @"\e\[20[01]~", ""));   // strips bracketed paste markers
             string[] words = [.. matches.SelectMany(static it => it.Groups["word"].Captures).Select(static it => it.Value)];
             if (words is [Quit or "exit"])
                 return 0;
@@ -79,16 +79,16 @@ internal static partial class ShellCommand
             else if (words is [Quit or "exit", ..])
                 await Console.Error.WriteLineAsync($"quorate: {words[0]} takes no arguments.");
             else if (words is [Help.Name, "addauth" or Quit or "exit"])
-                await RunLine(root, [Help.Name], ofShell: []);   // only the list describes these words
+                await RunLine(root, [Help.Name], ofShell: []);   // shell built-ins are described only in the overview
             else if (words.Length > 0)
                 await RunLine(root, [.. ZkCliVerbs.Translate(words)], session.ArgumentsOf(parsed).Where(SessionOptions.SelectsSession));
-            // The command has taken the signal that was meant for the shell. Only Ctrl-C at a terminal leads back to the prompt.
+            // Exit if the command consumed a signal meant for the shell. Only Ctrl-C on a terminal returns to the prompt.
             if (InterruptSignal.Latest is not 0 and var signal && (signal != Supervisor.Interrupt || Console.IsInputRedirected))
                 return InterruptSignal.Signalled + signal;
         }
     }
 
-    /// <summary>Runs a command on the servers of the shell. One that opens a session of its own gets the options of the shell.</summary>
+    /// <summary>Runs a command against the shell's servers. Commands that open their own session inherit the shell's options.</summary>
     private static Task<int> RunLine(RootCommand root, string[] words, IEnumerable<string> ofShell)
     {
         var line = root.Parse(words, CommandLines.Literal);

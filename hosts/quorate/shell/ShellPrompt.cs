@@ -66,7 +66,7 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
 
     private static int WordStart(string text, int caret) => text[..caret].LastIndexOf(' ') + 1;
 
-    /// <summary>Returns the completions that stay one word. The name of a znode must not add arguments to the command.</summary>
+    /// <summary>Returns completions without whitespace or double quotes, so that a znode name cannot inject arguments.</summary>
     private List<string> Completions(string text, int caret) =>
         [.. root.Parse(text, CommandLines.Literal).GetCompletions(caret).Select(static item => item.InsertText ?? item.Label)
             .Where(static word => !word.Any(static letter => letter == '"' || char.IsWhiteSpace(letter)))];

@@ -3,7 +3,7 @@ namespace Quorate.Cli.Shell;
 /// <summary>Translates the commands of zkCli.sh whose names or options differ.</summary>
 internal static class ZkCliVerbs
 {
-    /// <summary>A command of quorate, with the words that it always needs, and its options by those of zkCli.sh.</summary>
+    /// <summary>The equivalent quorate command with its fixed arguments, and the mapping from zkCli.sh's options to its own.</summary>
     private sealed record Verb(string[] Words, params (string From, string To)[] Options);
 
     private static readonly (string, string) Stat = ("-s", "--stat"), Version = ("-v", "--version"), Tree = ("-R", "--tree");

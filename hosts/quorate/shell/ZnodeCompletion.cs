@@ -27,7 +27,7 @@ internal static class ZnodeCompletion
         var folder = word[..(word.LastIndexOf('/') + 1)];
         await using var opened = SessionOptions.Shared is null ? await session.ConnectAsync(context.ParseResult, late.Token) : null;
         var children = await (opened ?? SessionOptions.Shared!).GetChildrenAsync(folder.Length == 1 ? folder : folder[..^1], late.Token);
-        // Shells read a completion from each line, and show it on the terminal.
+        // Skip names with control characters, because shells read one completion per line and print it to the terminal.
         return [.. children.Names.Select(name => folder + name)
             .Where(name => name.StartsWith(word, StringComparison.Ordinal) && PrintableText.Escape(name) == name)
             .Select(static name => new CompletionItem(name))];

@@ -29,7 +29,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>The sum of the digests of all runs, which does not depend on their order.</summary>
     public UInt128 Digest { get; private set; }
 
-    /// <summary>What the runs of the ordinary world achieved. Many other worlds have few writes on purpose.</summary>
+    /// <summary>The useful work done in runs of the ordinary world. Many other worlds deliberately have few writes.</summary>
     public UsefulWorkSummary OrdinaryWork { get; } = new();
 
     /// <summary>The seeds of the excused runs, in ascending order.</summary>
@@ -38,7 +38,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
 
     public bool HasAcquiredLocks { get; private set; }
 
-    /// <summary>Whether all shards together have so few seeds that chance decides which worlds and faults they miss.</summary>
+    /// <summary>Whether the campaign, across all shards, has too few seeds for meaningful coverage figures.</summary>
     public bool IsShort => (plan.Minutes is null ? plan.Count : Done * plan.Shard.Of) < LongCampaignSeeds;
 
     /// <summary>Whether all seeds have run, or the time is over.</summary>

@@ -40,7 +40,7 @@ internal sealed record CampaignPlan(
     /// <summary>Returns the command that repeats a seed. It names the world, so that it stays valid when worlds are added.</summary>
     public string RepeatCommand(ulong seed) => $"quorate simulate --seed {seed} --world {WorldOf(seed)}{MembersOption}";
 
-    /// <summary>Returns the command that continues after some of the shard's seeds and some of its time.</summary>
+    /// <summary>Returns the command that resumes this shard, given the seeds and time already used.</summary>
     public string ContinueCommand(ulong turns, TimeSpan elapsed)
     {
         var first = First + turns * Shard.Of;

@@ -10,7 +10,7 @@ internal static class PlayCommand
 {
     private const int Refused = 1;
 
-    /// <summary>The port of the links in the documents.</summary>
+    /// <summary>The default port, which links in the documentation rely on.</summary>
     private const int DefaultPort = 2180;
 
     private const string ContentPolicy =

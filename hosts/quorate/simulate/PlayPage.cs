@@ -24,7 +24,9 @@ internal static class PlayPage
         return await ZipFile.OpenReadAsync(archive, cancel);
     }
 
-    /// <summary>Finds the project beside that of this program. The current folder does not count: a build runs what it finds.</summary>
+    /// <summary>
+    /// Finds hosts/play relative to this binary. Never searches the working directory, because building a project runs its code.
+    /// </summary>
     private static string FindProject()
     {
         var hosts = new DirectoryInfo(AppContext.BaseDirectory).Parent?.Parent is { Name: "bin", Parent: { Name: "quorate" } own }

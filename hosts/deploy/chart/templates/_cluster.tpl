@@ -25,11 +25,11 @@ What the cluster has before this Helm command, as JSON:
   {{- end }}
 {{- end }}
 
-{{- /* A cluster answers with a list also if that has no items. */}}
+{{- /* A live cluster returns a list object even if it has no items, whereas helm template gets nothing. */}}
 {{- $claimList := lookup "v1" "PersistentVolumeClaim" $namespace "" }}
 {{- $claims := dict }}
 {{- range $claimList.items }}
-  {{- /* A claim from a snapshot may get its volume only with its first pod. */}}
+  {{- /* A claim created from a snapshot has data, but may stay unbound until its first pod starts. */}}
   {{- $_ := set $claims .metadata.name (any .spec.volumeName .spec.dataSource .spec.dataSourceRef) }}
 {{- end }}
 {{- $volumes := list }}
@@ -52,7 +52,7 @@ What the cluster has before this Helm command, as JSON:
   | toJson }}
 {{- end }}
 
-{{/* The ConfigMap that records a restore. It outlasts the release, because values return with a rollback or a file. */}}
+{{/* The ConfigMap that marks a restore as done. It outlives the release, because a rollback or values file can set restore again. */}}
 {{- define "quorate.restoreRecord" -}}
 {{ include "quorate.name" . }}-restored-{{ .Values.restore | default "" | sha256sum | trunc 10 }}
 {{- end }}
@@ -73,7 +73,7 @@ What the cluster has before this Helm command, as JSON:
 {{- $staying := min $.Values.members $cluster.replicas | int }}
 {{- $majority := div $staying 2 | add1 }}
 
-{{- /* Kubernetes restarts the pods from the last to the first, and waits for each. So it overlooks the unready ones below a ready one. */}}
+{{- /* A rolling update goes from the highest ordinal down, so it restarts a ready pod even if lower ones are unready. */}}
 {{- $unready := list }}
 {{- $overlooked := 0 }}
 {{- range until $staying }}
@@ -96,7 +96,7 @@ What the cluster has before this Helm command, as JSON:
 {{- end }}
 {{- end }}
 
-{{/* Refuses founders that leave out a volume, which may have the data of an ensemble. It has the same arguments. */}}
+{{/* Rejects bootstrapping if it would exclude a volume that may hold cluster data. Takes the same arguments as checkMajority. */}}
 {{- define "quorate.checkFounders" -}}
 {{- $ := first . }}
 {{- $leftOut := list }}

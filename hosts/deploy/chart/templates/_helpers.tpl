@@ -1,4 +1,4 @@
-{{/* The name of all objects. Kubernetes adds up to 11 characters to it in labels, which may have 63. */}}
+{{/* The base name of all objects. Labels are limited to 63 characters, and Kubernetes appends up to 11. */}}
 {{- define "quorate.name" -}}
 {{ contains "quorate" .Release.Name | ternary .Release.Name (print .Release.Name "-quorate") | trunc 52 | trimSuffix "-" }}
 {{- end }}
@@ -31,7 +31,7 @@ namespace such as "dev" would make them names on the Internet.
 {{- end }}
 {{- end }}
 
-{{/* The value that config gives a key, or nothing. The arguments are the chart's context, and the key in lower-case letters alone. */}}
+{{/* Looks up a key in .Values.config. The arguments are the chart's context, and the key reduced to lowercase letters. */}}
 {{- define "quorate.setting" -}}
 {{- range $key, $value := (first .).Values.config }}
   {{- /* The server accepts several spellings of a key. */}}
@@ -40,7 +40,7 @@ namespace such as "dev" would make them names on the Internet.
 {{- end }}
 {{- end }}
 
-{{/* Not empty if the members serve clients without TLS. Beside a secret, that takes an explicit "only: false". */}}
+{{/* Non-empty if the members serve plaintext clients. With a TLS secret, that requires an explicit "only: false". */}}
 {{- define "quorate.hasPlainPort" -}}
 {{- if or (not .Values.clientTls.existingSecret) (eq (toString .Values.clientTls.only) "false") }}true{{ end }}
 {{- end }}
@@ -114,7 +114,7 @@ resources:
 {{- .Values.backup.member }}
 {{- end }}
 
-{{/* A bound on the session timeouts under these values. 60 s is the longest default, that of a server with a zoo.cfg. */}}
+{{/* An upper bound on session timeouts with these values. The longest default, for a server with a zoo.cfg, is 60 s. */}}
 {{- define "quorate.maxSessionSeconds" -}}
 {{- $milliseconds := 60000 }}
 {{- range $key, $value := .Values.config }}

@@ -69,7 +69,7 @@ template:
       - name: quorate
         {{- include "quorate.containerSettings" $ | nindent 8 }}
         args: {{ toStrings .command | toJson }}
-        # The job must fit beside a member. To check a backup, it loads all data as a member does.
+        # Low requests let the job fit on a member's node. It needs a member's limits, because verifying a backup loads all data.
         resources:
           requests: { cpu: 50m, memory: 32Mi }
           limits: {{ $.Values.resources.limits | default dict | toJson }}
@@ -95,7 +95,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ index . 1 }}
-  {{- /* Whoever deletes the claims of the members by their labels must not delete the backups with them. */}}
+  {{- /* The backup claim has no labels, so that deleting the members' claims by label does not delete the backups. */}}
   {{- if ne (index . 1) (include "quorate.backupClaim" (first .)) }}
   labels: {{ include "quorate.labels" (first .) }}
   {{- end }}

@@ -15,7 +15,7 @@ data:
     {{- end }}
 {{- end }}
 
-{{/* The permission to start a new ensemble, for the same arguments. A member reads it when it starts. */}}
+{{/* The ConfigMap that allows bootstrapping a new cluster. Members read it at startup. Takes the same arguments as membersFile. */}}
 {{- define "quorate.founders" -}}
 {{- $ := first . -}}
 apiVersion: v1
@@ -39,7 +39,7 @@ metadata:
 spec:
   serviceName: {{ include "quorate.name" $ }}-members
   replicas: {{ index . 1 }}
-  # No member is ready before all have started for the first time.
+  # Start pods in parallel, because on first start no member becomes ready until all are running.
   podManagementPolicy: Parallel
   minReadySeconds: {{ $.Values.minReadySeconds }}
   selector:
@@ -106,7 +106,7 @@ spec:
             {{- fail (printf "The chart manages %s. Remove that key from config." .) }}
           {{- end }}
         {{- end }}
-        {{- /* These are only defaults. The server would refuse one beside another value from config. */}}
+        {{- /* Each default is omitted if config sets the same key, because the server rejects conflicting values. */}}
         {{- $defaults := dict "LOG_FORMAT" "json" }}
         {{- $_ := set $defaults "SSL_QUORUM_KEY_STORE_LOCATION" "/tls/peers/tls-combined.pem" }}
         {{- $_ = set $defaults "SSL_QUORUM_TRUST_STORE_LOCATION" "/tls/peers/ca.crt" }}

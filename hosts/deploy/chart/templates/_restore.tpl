@@ -23,14 +23,14 @@ this is in the pods of the members, so no pod can ever restore. The arguments ar
 {{- $stopped := dict "root" $ "events" $events "stopped" true "waits" $seconds }}
 {{- $restore := list "restore" $file "--to" "/data/quorate" }}
 ---
-# A wrong name or a corrupt file ends the command while the ensemble still serves.
+# Check the backup first, so that a wrong name or a corrupt file fails the command before the cluster is stopped.
 {{ include "quorate.hookJob" (merge (dict "name" "find" "weight" 1 "command" (list "hook" "find-backup" $file)) $trial) }}
 ---
 {{ include "quorate.hookJob" (merge (dict "name" "check" "weight" 2 "command" (append $restore "--no-wait")) $trial) }}
 {{- range $cluster.volumes }}
   {{- $node := lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) | dig "spec" "nodeName" "" }}
 ---
-# So does a volume on a lost node, or one that no node can mount together with the backups.
+# Also fail early if a volume is on a lost node, or no node can mount it together with the backups.
 {{ include "quorate.hookJob" (dict "root" $ "events" $events "name" (print "mount-" .) "weight" 3 "member" . "anywhere" (empty $node)
   "backups" (eq (int .) $first) "command" (list "version")) }}
 {{- end }}
@@ -39,12 +39,12 @@ this is in the pods of the members, so no pod can ever restore. The arguments ar
 {{ include "quorate.lastingClaim" (list $ (print "data-" $name "-" $first) $.Values.storage true) }}
 {{- end }}
 ---
-# The wait begins when the last member is gone. This job has both volumes, so that a new one is made in the zone of the backups.
+# The wait starts once all members are gone. The job mounts both volumes, so a new data volume is provisioned in the backups' zone.
 {{- $wait := list "hook" "retire" "/data/quorate" $seconds }}
 {{ include "quorate.hookJob" (merge (dict "name" "wait" "weight" 11 "member" $first "backups" true "command" $wait) $stopped) }}
 ---
 {{ include "quorate.hookJob" (merge (dict "name" "restore" "weight" 12 "member" $first "backups" true "command" $restore) $stopped) }}
-{{- /* The volumes of removed members count too: the ensemble may grow again. */}}
+{{- /* Also retire the data on removed members' volumes, because the cluster may grow again. */}}
 {{- $retire := list "hook" "retire" "/data/quorate" 0 }}
 {{- range without $cluster.volumes (float64 $first) }}
 ---

@@ -1,4 +1,4 @@
-{{- /* What happens once, within one Helm command: a new ensemble, a restore, or the removal of members. Hooks run by ascending weight. */}}
+{{- /* One-time steps within a Helm command: bootstrap, restore, and member removal. Hooks run by ascending weight. */}}
 {{- $cluster := include "quorate.cluster" . | fromJson }}
 {{- $before := "pre-install,pre-upgrade" }}
 {{- $after := "post-install,post-upgrade" }}
@@ -9,7 +9,7 @@
 {{- $founds := or $cluster.isNew $cluster.restores $hasNeverServed }}
 
 {{- if not $cluster.isVisible }}
-  {{- /* Tools that only render the chart cannot tell the first time from a later one, and would repeat each hook. */}}
+  {{- /* Tools that only render the chart cannot tell an install from an upgrade, and would rerun every hook. */}}
   {{- if .Values.restore }}
     {{- include "quorate.refuse" (list . "Only helm install and helm upgrade can restore. To render the chart, add --set restore=''.") }}
   {{- else }}

@@ -6,7 +6,7 @@ metadata:
   name: {{ $name }}
   labels: {{ include "quorate.labels" . }}
 data:
-  {{- /* An upgrade keeps the authority, or restarted members would refuse the others. */}}
+  {{- /* An upgrade keeps the existing CA. Otherwise restarted members would reject the others. */}}
   {{- with lookup "v1" "Secret" .Release.Namespace $name }}
   {{- toYaml .data | nindent 2 }}
   {{- else }}

@@ -8,7 +8,7 @@ spec:
   ports:
     {{- include "quorate.clientPorts" . | trim | nindent 4 }}
 ---
-# The names of the members. They must be known before a member is ready: members find each other first.
+# DNS names for the members. They are published before readiness, because members must find each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -25,12 +25,12 @@ spec:
 {{- $membersMax := 9 }}
 {{- range until $membersMax }}
 {{- $pod := print (include "quorate.name" $) "-" . }}
-{{- /* Clients still try a removed member. Its Service refuses them at once, whereas a deleted address would not answer. */}}
+{{- /* Keep a removed member's Service. Clients that still try it are refused immediately instead of timing out. */}}
 {{- $owner := lookup "v1" "Service" $.Release.Namespace $pod | dig "metadata" "annotations" "meta.helm.sh/release-name" "" }}
 {{- if or (lt . (int $.Values.members)) (eq $owner $.Release.Name) }}
 ---
-# The lasting address of one member, for clients. The name of a pod is stale after a restart, and does not exist while the pod is gone.
-# kazoo gives up for good when none of its names exists.
+# A stable client address for one member. A pod's DNS name is stale after a restart, and does not resolve while the pod is gone.
+# kazoo gives up permanently if none of its host names resolves.
 apiVersion: v1
 kind: Service
 metadata:

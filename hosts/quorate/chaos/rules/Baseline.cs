@@ -1,20 +1,20 @@
 namespace Quorate.Cli.Chaos;
 
 /// <summary>What a stage looks like when all is well.</summary>
-/// <param name="Least">How many there are at least of each holding.</param>
-/// <param name="MovingQueues">The shapes of the parents in which no ephemeral stays.</param>
-/// <param name="MostPerInstance">For the shape of a parent, the most ephemerals that one instance has there at a time.</param>
+/// <param name="Least">The minimum count of each kind of ephemeral and watch.</param>
+/// <param name="MovingQueues">The parent path patterns under which no ephemeral is long-lived.</param>
+/// <param name="MostPerInstance">The most ephemerals that one instance owns simultaneously, by parent path pattern.</param>
 /// <param name="Acts">Whether some instance acts.</param>
 internal sealed record Expectation(
     IReadOnlyDictionary<Holding, int> Least, IReadOnlySet<string> MovingQueues, IReadOnlyDictionary<string, int> MostPerInstance,
     bool Acts)
 {
-    /// <summary>The shapes of the queues that the instances keep entering, with the longest pause between two entries.</summary>
+    /// <summary>The path patterns of the queues that instances keep joining, each with the longest gap between two joins.</summary>
     public IReadOnlyDictionary<string, TimeSpan> RecurringQueues { get; init; } = new Dictionary<string, TimeSpan>();
 }
 
-/// <summary>What is normal for a program. Only what all clean runs agree on counts, so that chance and random names do not.</summary>
-/// <remarks>The events are read once, here. A busy program has so many that a later search would delay the relays.</remarks>
+/// <summary>A program's normal behavior: only what all fault-free runs share, which excludes chance and random names.</summary>
+/// <remarks>The constructor precomputes the results, because scanning a busy program's events later would delay the relays.</remarks>
 internal sealed class Baseline
 {
     private readonly List<Stage> _stages;
@@ -70,7 +70,7 @@ internal sealed class Baseline
     /// <summary>The watches that fire even without a fault, and are not set again.</summary>
     public List<Holding> SpentWatches { get; }
 
-    /// <summary>Whether the program does anything that a finding could be about.</summary>
+    /// <summary>Whether there is anything to check: the program acts, creates ephemerals or keeps watches.</summary>
     public bool HasSubject { get; }
 
     /// <summary>Returns the requests that an instance sends while it starts.</summary>
@@ -80,7 +80,10 @@ internal sealed class Baseline
     public bool ActsAtFirst(int instance) => _firstActors.Contains(instance);
 
     /// <summary>Returns what to expect of the instances that have not been stopped.</summary>
-    /// <remarks>They may be others than in the clean runs, and have other roles. None must have what it never had there.</remarks>
+    /// <remarks>
+    /// The survivors and their roles may differ from the fault-free runs. An instance is never expected to have more ephemerals or watches
+    /// than it had in those runs.
+    /// </remarks>
     public Expectation Expect(IReadOnlyCollection<int> instances)
     {
         var stage = _stages[^instances.Count];

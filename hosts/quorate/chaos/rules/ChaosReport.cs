@@ -2,13 +2,13 @@ namespace Quorate.Cli.Chaos;
 
 /// <summary>The result of quorate chaos, as --json prints it.</summary>
 /// <param name="ExitCode">The exit code of the command.</param>
-/// <param name="Runs">The number of all runs, also of the clean and the disturbed ones.</param>
-/// <param name="Expected">What had to come back after each fault.</param>
+/// <param name="Runs">The total number of runs, including fault-free and disturbed ones.</param>
+/// <param name="Expected">The state that the program had to restore after each fault.</param>
 /// <param name="Findings">One entry for each kind of finding.</param>
 /// <param name="Plans">The outcome of each plan.</param>
 internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected, List<ReportedFinding> Findings, List<ReportedPlan> Plans)
 {
-    /// <summary>What the user should look at, although it can be right. Notes do not change the exit code.</summary>
+    /// <summary>Suspicious behavior that may be intentional. Notes do not change the exit code.</summary>
     public List<string> Notes { get; init; } = [];
 
     /// <summary>The session timeout of the program; null if no clean run has ended.</summary>
@@ -30,7 +30,7 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
     public string Text() =>
         string.Join('\n', Findings.GroupBy(static finding => finding.Plan).SelectMany(static plan => Tell([.. plan])).Concat(Summary()));
 
-    /// <summary>Returns the lines about the findings of one plan, which share a story.</summary>
+    /// <summary>Formats one plan's findings, with the timeline that they share.</summary>
     private static IEnumerable<string> Tell(List<ReportedFinding> findings)
     {
         var first = findings[0];
@@ -83,7 +83,7 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
     private static List<ReportedFinding> Summarize(List<Trial> trials) =>
         [.. trials.SelectMany(static trial => trial.Confirmed).Distinct().Order().Select(kind => Summarize(kind, trials))];
 
-    /// <summary>Prefers the plan and the run that show the most, so that the findings of one mistake share a story.</summary>
+    /// <summary>Picks the plan and run with the most findings as the example, so that findings from one bug share a timeline.</summary>
     private static ReportedFinding Summarize(FindingKind kind, List<Trial> trials)
     {
         var best = trials.Where(trial => trial.Confirmed.Contains(kind))
@@ -115,5 +115,5 @@ internal sealed record ReportedFinding(
 /// <summary>The session timeout that the program has asked for, and the one that the server has granted.</summary>
 internal sealed record SessionTimeouts(double AskedSeconds, double GrantedSeconds);
 
-/// <summary>The outcome of a plan. One that has passed or failed has no reason.</summary>
+/// <summary>The outcome of a plan. The reason is null if it passed or failed.</summary>
 internal sealed record ReportedPlan(string Plan, TrialOutcome Outcome, string? Reason);

@@ -2,10 +2,10 @@ namespace Quorate.Cli.Chaos;
 
 /// <summary>The record of a run without a fault.</summary>
 /// <param name="Events">Its events, in their order.</param>
-/// <param name="Stages">For each stage, the samples of a few seconds at rest.</param>
+/// <param name="Stages">For each stage, a few seconds of steady-state samples. In stage n, n instances have been stopped.</param>
 internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IReadOnlyList<Sample>> Stages)
 {
-    /// <summary>So many acts show that the line repeats, and how often.</summary>
+    /// <summary>The number of --acts lines needed to show that the line repeats, and at what interval.</summary>
     public const int ActsNeeded = 3;
 
     /// <summary>The time from the first sample of the first stage to the last sample of the last stage.</summary>
@@ -17,14 +17,14 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
 
     public bool Acts(int stage) => During<RunEvent.Acted>(stage).Count() >= ActsNeeded;
 
-    /// <summary>Returns the longest time of a stage without an act, from its first act on.</summary>
+    /// <summary>Returns the longest gap without an act in a stage, ignoring the time before the first act.</summary>
     public TimeSpan ActGap(int stage)
     {
         List<TimeSpan> times = [.. During<RunEvent.Acted>(stage).Select(static act => act.At), Stages[stage][^1].At];
         return Acts(stage) ? LongestGap(times) : TimeSpan.Zero;
     }
 
-    /// <summary>Returns the longest time of a stage for which an ephemeral was the first of a queue that moves.</summary>
+    /// <summary>Returns the longest time that one ephemeral stayed at the head of an advancing queue during a stage.</summary>
     public TimeSpan LongestTurn(int stage)
     {
         var moving = MovingQueues(stage).ToHashSet();
@@ -52,11 +52,11 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         }
     }
 
-    /// <summary>Returns the instant by which an instance had started: the next one started then, or the first stage began.</summary>
+    /// <summary>Returns when an instance's startup was over: when the next instance was started, or else the first stage began.</summary>
     public TimeSpan StartedBy(int instance) =>
         Events.FirstOrDefault(each => each is RunEvent.Started && each.Instance == instance + 1)?.At ?? Stages[0][0].At;
 
-    /// <summary>Returns what the instances have kept throughout a stage, and have shown no sign of giving up by themselves.</summary>
+    /// <summary>Returns the ephemerals and watches held throughout a stage, except those that the program gives up voluntarily.</summary>
     public List<(int Instance, Holding Holding)> Kept(int stage)
     {
         var samples = Stages[stage];
@@ -77,7 +77,9 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         .Select(static created => created.Key)
         .Except(Lasting(stage).Select(static ephemeral => Shapes.OfParent(ephemeral.Path)));
 
-    /// <summary>Returns the shapes of the parents that an ephemeral has left before the handover, and in which none ever stayed.</summary>
+    /// <summary>
+    /// Returns the parent path patterns under which an ephemeral was removed before the first handover, and none lasted a whole stage.
+    /// </summary>
     /// <remarks>These include a lock that is taken too rarely to be seen during a stage.</remarks>
     public IEnumerable<string> ReleasedQueues()
     {
@@ -98,14 +100,14 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
             .ToDictionary(static queue => queue, queue => stages.Max(gaps => gaps[queue].Max()));
     }
 
-    /// <summary>Returns whether a longer look at the last stage could show that another queue recurs.</summary>
+    /// <summary>Returns whether observing the last stage for longer could reveal another recurring queue.</summary>
     public bool MayShowMoreQueues()
     {
         var candidates = Stages.Count == 1 ? ReleasedQueues() : new CleanRun(Events, [.. Stages.SkipLast(1)]).RecurringQueues().Keys;
         return candidates.Except(RecurringQueues().Keys).Any();
     }
 
-    /// <summary>Returns the longest time from the creation of an ephemeral in a released queue to its deletion, even at a start.</summary>
+    /// <summary>Returns the longest lifetime of an ephemeral in <see cref="ReleasedQueues"/>, including during startup.</summary>
     public TimeSpan LongestHold()
     {
         var queues = ReleasedQueues().ToHashSet();
@@ -134,8 +136,8 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
     public TimeSpan LongestStart() => Events.OfType<RunEvent.Started>().DistinctBy(static start => start.Instance)
         .Max(start => StartedBy(start.Instance) - start.At);
 
-    /// <summary>Returns whether the program may have paused in its start, so that the first stage shows less than is normal.</summary>
-    /// <remarks>The signs are that an instance gains a holding during the first stage, or that the run ends with a new holding.</remarks>
+    /// <summary>Returns whether the program may still have been starting during the first stage, leaving the baseline incomplete.</summary>
+    /// <remarks>The signs are an ephemeral or watch gained during the first stage, or a new kind of either at the end of the run.</remarks>
     public bool MayHaveStartedLate()
     {
         var atFirst = SteadyHoldings(Stages[0][0]);
@@ -144,7 +146,7 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         return hasGained || endsWithNew;
     }
 
-    /// <summary>Returns for each queue the longest pause of each instance that has kept entering it until the end of a stage.</summary>
+    /// <summary>Returns, by queue, the longest gap between joins for each instance that was still joining at the end of a stage.</summary>
     private ILookup<string, TimeSpan> EntryGaps(int stage) => During<RunEvent.Answered>(stage)
         .SelectMany(static answer => answer.EnteredQueues, static (answer, queue) => (Queue: queue, answer.Instance, answer.At))
         .GroupBy(static entry => (entry.Queue, entry.Instance), static entry => entry.At)
@@ -155,7 +157,7 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
 
     private static TimeSpan LongestGap(List<TimeSpan> times) => times.Zip(times.Skip(1), static (earlier, later) => later - earlier).Max();
 
-    /// <summary>Returns the holdings of a sample, without those that come and go in a queue.</summary>
+    /// <summary>Returns a sample's ephemerals and watches, except the short-lived ones that belong to a queue.</summary>
     private List<(int Instance, Holding Holding)> SteadyHoldings(Sample sample)
     {
         var moving = MovingQueues(0).ToHashSet();
@@ -164,7 +166,7 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         return [.. new Sample(sample.At, [.. ephemerals], [.. watches]).Holdings()];
     }
 
-    /// <summary>Returns by how many the ephemerals below the parents of a shape have grown during a stage.</summary>
+    /// <summary>Returns the net change, during a stage, in the number of ephemerals under parents that match a pattern.</summary>
     private int Growth(int stage, string shape)
     {
         int Count(Sample sample) => sample.Ephemerals.Count(each => Shapes.OfParent(each.Path) == shape);

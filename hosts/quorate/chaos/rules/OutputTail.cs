@@ -5,7 +5,7 @@ internal sealed class OutputTail
 {
     public const int LinesMax = 50;
 
-    /// <summary>The most lines that differ only in their numbers, such as timestamps and ids.</summary>
+    /// <summary>How many lines are kept that differ only in their numbers, such as timestamps and ids.</summary>
     private const int SimilarLinesMax = 3;
 
     /// <summary>A longer stack trace loses its middle. Java names the error at the top, and Python at the bottom.</summary>

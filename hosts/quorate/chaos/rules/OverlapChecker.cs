@@ -1,10 +1,10 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>Finds two instances that act at once: A acts, then B, and then A again, although A cannot have got the turn back.</summary>
+/// <summary>Detects a mutual exclusion violation: A acts, then B, then A again, although A cannot have reacquired the lock.</summary>
 /// <remarks>
-/// A may have got it back if it has made a new claim, which is the creation of an ephemeral. A claim does not count while it waits behind
-/// the claim under which B acts, or if A withdraws it while B still holds that claim. A process with several contenders needs no new claim:
-/// it is enough that A still has an ephemeral, and that B has let go. The order of two acts counts only if it is certain.
+/// A may have reacquired the lock if it made a new claim, that is, created an ephemeral. A claim does not count while it is queued after
+/// B's claim, or if A deletes it while B still holds the lock. A process with several contenders needs no new claim: it is enough that A
+/// still has an ephemeral, and that B has released the lock. Two acts are ordered only if their time ranges do not overlap.
 /// </remarks>
 internal sealed class OverlapChecker
 {
@@ -33,7 +33,7 @@ internal sealed class OverlapChecker
                 contender.Sessions.Remove(disconnected.Session);
                 LetGo(happened.Instance);
                 break;
-            // The request counts, because the successor may hear of the deletion before its reply arrives.
+            // Treat the lock as released when the request is sent, because the successor may be notified before the reply arrives.
             case RunEvent.Sent { Request: var request } when request.Op == OpCode.CloseSession || DeletedBy(request).Any():
                 Withdraw(contender, request);
                 LetGo(happened.Instance);
@@ -66,12 +66,12 @@ internal sealed class OverlapChecker
         bool IsDeleted(Claim claim) => deleted.Contains(claim.Path);
         bool IsOwnWithdrawn(Claim claim) => request.Op == OpCode.CloseSession || IsDeleted(claim);
 
-        // A claim that nobody has blocked may have given a turn, whose line is printed late.
+        // An unblocked claim may have acquired the lock, even though its --acts line has not been printed yet.
         if (sender.UnusedClaims.Exists(claim => IsDeleted(claim) && !HeldByOthers(sender).Any(claim.IsNewerThan)))
             sender.EndTurn();
         sender.UnusedClaims.RemoveAll(IsDeleted);
         sender.Release(IsOwnWithdrawn);
-        // Any process can break the lock of another.
+        // A process can also break another's lock by deleting its znode.
         foreach (var contender in _contenders.Values)
             contender.Release(IsDeleted);
     }
@@ -98,14 +98,16 @@ internal sealed class OverlapChecker
     /// <summary>What is known about one process.</summary>
     private sealed class Contender
     {
-        private readonly Dictionary<string, long> _ephemerals = [];   // and their sessions
+        private readonly Dictionary<string, long> _ephemerals = [];   // path to owning session
         private bool _usesEphemerals;
         private Claim? _latestClaim, _heldClaim;
 
-        /// <summary>Its claims that have not given it a turn yet.</summary>
+        /// <summary>The claims under which the process has not acted yet.</summary>
         public List<Claim> UnusedClaims { get; } = [];
 
-        /// <summary>The claim that was its latest when it last acted; null if that is withdrawn or has no connection.</summary>
+        /// <summary>
+        /// The process's newest claim as of its last act; null if that claim was withdrawn or its session is disconnected.
+        /// </summary>
         public Claim? HeldClaim => _heldClaim is { } claim && Sessions.Contains(claim.Session) ? claim : null;
 
         /// <summary>Its sessions that have a connection.</summary>
@@ -135,7 +137,7 @@ internal sealed class OverlapChecker
         {
             if (Rival is not null && !HasRivalLetGo)
                 return;
-            // A rival that acts in quick turns would always be too recent to be certain, so its earlier act stays.
+            // Keep the rival's earlier act. If the rival acts frequently, its latest act is always too recent to be ordered with certainty.
             if (Rival is null || HasEphemeral)
                 Rival = rival;
             HasRivalLetGo = false;

@@ -35,14 +35,14 @@ internal sealed record RequestPoint(int Instance, int Stage, string Kind)
         new(instance, stage, $"{request.Name} {Shapes.Of(request.Path)}");
 }
 
-/// <summary>The one fault of a run, and its place. Its text is the value of --only.</summary>
+/// <summary>A run's single fault, and where it is injected. Its string form is the value of --only.</summary>
 /// <param name="Fault">The fault.</param>
 /// <param name="Instance">The number of the instance; 0 for an outage, for a rewrite, and for the successor at a handover.</param>
 /// <param name="Stage">0 while all instances run, and 1 from the moment at which the first one is stopped for good.</param>
 /// <param name="Request">The <see cref="RequestPoint.Kind"/> at which a request or reply is lost; null for other faults.</param>
 internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0, string? Request = null)
 {
-    /// <summary>Further instances wait in line as the second one does, so they get no faults.</summary>
+    /// <summary>Only the first two instances get faults. Any others just wait in line, like the second.</summary>
     private const int InstancesWithFaults = 2;
 
     private static readonly string[] Names = ["lost-reply", "lost-request", "silence", "outage", "restart", "rewrite"];
@@ -74,7 +74,7 @@ internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0
         }
     }
 
-    /// <summary>Reads the text of a plan. Returns null if it is none.</summary>
+    /// <summary>Parses a plan. Returns null if the text is invalid.</summary>
     public static Plan? Parse(string text)
     {
         if (Array.Find([Outage, Rewrite, SilenceAtHandover], plan => plan.ToString() == text) is { } known)

@@ -1,15 +1,15 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>Decides whether a stage has become normal, from its samples after the end of the fault.</summary>
+/// <summary>Decides, from the samples taken after a fault, whether the program has returned to its baseline behavior.</summary>
 /// <param name="expected">What is normal.</param>
 /// <param name="window">For how long the stage must look normal. It is longer than the usual pause between two acts.</param>
-/// <param name="patience">How long the program may take. What is wrong throughout the second half of this time is a finding.</param>
+/// <param name="patience">How long recovery may take. A problem is reported once it has persisted for half of this time.</param>
 internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan patience)
 {
     private readonly List<Sample> _samples = [];
     private TimeSpan? _normalSince;
 
-    /// <summary>The findings, which are none if the program has recovered; null while it is too early to tell.</summary>
+    /// <summary>The findings: empty if the program has recovered, and null while it is too early to tell.</summary>
     public IReadOnlyList<Finding>? Verdict { get; private set; }
 
     /// <summary>Takes the next sample.</summary>
@@ -21,21 +21,21 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
         var elapsed = sample.At - _samples[0].At;
         var isNormal = elapsed >= window && !Missing([sample]).Any() && !Problems(window, lastAct).Any();
         _normalSince = isNormal ? _normalSince ?? sample.At : null;
-        // An orphan shows only when it has been first for a whole window, so one normal window proves nothing.
+        // An orphan is detected only after it has headed its queue for a whole window, so the state must stay normal for that long.
         if (sample.At - _normalSince >= window)
             Verdict = [];
         else if (elapsed >= patience && !isNormal)
             Verdict = DecideAfterPatience(elapsed, lastAct);
     }
 
-    /// <summary>Gives a problem that has begun late the time to last, and lets one pass that only comes and goes.</summary>
+    /// <summary>Reports persistent problems. Without any, waits up to twice the patience in case one began late, and then passes.</summary>
     private List<Finding>? DecideAfterPatience(TimeSpan elapsed, TimeSpan? lastAct)
     {
         List<Finding> lasting = [.. Problems(patience / 2, lastAct)];
         return lasting.Count > 0 || elapsed >= patience * 2 ? lasting : null;
     }
 
-    /// <summary>Returns what has been wrong for all of the latest <paramref name="time"/>.</summary>
+    /// <summary>Returns the problems that persisted throughout the last <paramref name="time"/>.</summary>
     private IEnumerable<Finding> Problems(TimeSpan time, TimeSpan? lastAct)
     {
         var since = _samples[^1].At - time;
@@ -45,7 +45,7 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
         if (expected.Acts && !hasActed)
             stalls.Add(new(FindingKind.NobodyActs, "No instance prints a line matching --acts anymore."));
         stalls.AddRange(Orphans(samples));
-        // Either of those already explains why nobody enters a queue.
+        // Report abandoned queues only if no missing actor or orphan already explains them.
         if (stalls.Count == 0)
             stalls.AddRange(AbandonedQueues(since));
         return stalls.Concat(Missing(samples));
@@ -78,7 +78,7 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
         }
     }
 
-    /// <summary>Finds an ephemeral that stays first, although its queue should move, or its owner has queued again behind it.</summary>
+    /// <summary>Finds ephemerals stuck at the head of a queue that normally advances, or that their owner has joined again.</summary>
     private IEnumerable<Finding> Orphans(List<Sample> samples)
     {
         foreach (var first in samples[0].Firsts())
@@ -87,7 +87,7 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
                 continue;
             var parent = Shapes.Parent(first.Path);
             var usual = expected.MostPerInstance.GetValueOrDefault(Shapes.Of(parent), int.MaxValue);
-            // An owner that waits with a timeout leaves the queue now and then.
+            // An owner that waits with a timeout leaves the queue periodically, so its extra znode need not be in every sample.
             var surplus = samples.Count(sample =>
                 sample.Ephemerals.Count(each => each.Instance == first.Instance && Shapes.Parent(each.Path) == parent) > usual);
             var orphan = $"{first.Path} (owned by instance {first.Instance})";

@@ -57,13 +57,15 @@ internal abstract record RunEvent
 /// <param name="Watches">The watches of all connections, with the numbers of their instances.</param>
 internal sealed record Sample(TimeSpan At, IReadOnlyList<Ephemeral> Ephemerals, IReadOnlyList<(int Instance, PathWatch Watch)> Watches)
 {
-    /// <summary>For the shape of a parent, when an ephemeral was last created there. Most short turns fall between two samples.</summary>
+    /// <summary>When an ephemeral was last created, by parent path pattern. Sampling alone misses most short-lived ones.</summary>
     public IReadOnlyDictionary<string, TimeSpan> LastEntries { get; init; } = new Dictionary<string, TimeSpan>();
 
     /// <summary>Returns the oldest ephemeral of each parent.</summary>
     public IEnumerable<Ephemeral> Firsts() => Ephemerals.DistinctBy(static ephemeral => Shapes.Parent(ephemeral.Path));
 
-    /// <summary>Returns what the instances have. An ephemeral without a connection is about to expire, and does not count.</summary>
+    /// <summary>
+    /// Returns each instance's ephemerals and watches. Ephemerals of disconnected sessions are about to expire, and are omitted.
+    /// </summary>
     public IEnumerable<(int Instance, Holding Holding)> Holdings() => Ephemerals
         .Where(static ephemeral => ephemeral.IsConnected)
         .Select(static ephemeral => (ephemeral.Instance, Holding.EphemeralAt(ephemeral.Path)))
@@ -89,7 +91,7 @@ internal readonly record struct Holding(WatcherType? Watch, string Shape)
 
     public static Holding Of(PathWatch watch) => new(watch.Type, Shapes.Of(watch.Path));
 
-    /// <summary>Describes a number of them.</summary>
+    /// <summary>Describes a count of this holding, such as "2 ephemerals in /locks".</summary>
     public string Describe(int count)
     {
         if (Watch is null)

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>Paths without the names that differ between runs and instances. A name with a digit counts as such, and becomes *.</summary>
+/// <summary>Path patterns ("shapes"), which are stable across runs and instances: each segment with a digit becomes *.</summary>
 internal static class Shapes
 {
     private const int SequenceDigits = 10;
@@ -20,6 +20,6 @@ internal static class Shapes
     /// <summary>Returns the number at the end of a path that <see cref="IsSequential">is sequential</see>.</summary>
     public static long SequenceOf(string path) => long.Parse(path[^SequenceDigits..], CultureInfo.InvariantCulture);
 
-    /// <summary>Returns whether a path is one of the server's own, which libraries read by themselves.</summary>
+    /// <summary>Returns whether a path is in /zookeeper, which client libraries read without being asked.</summary>
     public static bool IsSystem(string path) => $"{path}/".StartsWith("/zookeeper/", StringComparison.Ordinal);
 }

@@ -4,12 +4,12 @@ namespace Quorate.Cli.Chaos;
 /// <remarks>A watch whose znode was deleted is left out: that is how a program waits for a lock, or for a member to leave.</remarks>
 internal sealed class SpentWatches
 {
-    /// <summary>The time that a process must have had to set a watch again.</summary>
+    /// <summary>How long a process gets to re-register a watch.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<(int Instance, PathWatch Watch), TimeSpan> _firedAt = [];
 
-    /// <summary>Returns the note of a report about such a watch.</summary>
+    /// <summary>Returns the report's note about a watch that was not re-registered.</summary>
     public static string NoteOn(Holding watch) =>
         $"A watch on {watch.Target} fired and was not set again, so the program misses later changes. If it needs them, pass the "
         + "watcher again with each read.";
@@ -23,7 +23,7 @@ internal sealed class SpentWatches
                 foreach (var watch in notified.Ended.Where(static watch => watch.CanBeExpected))
                     _firedAt[(happened.Instance, watch)] = happened.At;
                 break;
-            // The reply counts, because the request may have crossed the event.
+            // Clear the watch on the reply, not the request: the request may have been sent before the event arrived.
             case RunEvent.Answered answer:
                 foreach (var watch in answer.Request.Watches)
                     _firedAt.Remove((happened.Instance, watch));

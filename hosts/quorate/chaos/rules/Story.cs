@@ -8,7 +8,7 @@ namespace Quorate.Cli.Chaos;
 /// <param name="Text">What has happened.</param>
 internal sealed record StoryLine(double Seconds, int Instance, string Text);
 
-/// <summary>Tells the events of a run in a few lines: what came shortly before the fault, and what was new after it.</summary>
+/// <summary>Condenses a run into a short timeline: the last events before the fault, and the distinct events after it.</summary>
 internal static partial class Story
 {
     public const int LinesMax = 30;
@@ -48,7 +48,9 @@ internal static partial class Story
     private static bool ChangesEphemeral(RunEvent happened) =>
         happened is RunEvent.Answered { Reply.Error: ErrorCode.Ok, Request: { CreatesEphemeral: true } or { Op: OpCode.Delete } };
 
-    /// <summary>Leaves out what an instance has already done since the last turning point, but never the last act.</summary>
+    /// <summary>
+    /// Drops repeated events, starting afresh when a fault ends, an ephemeral vanishes or an instance is killed. Keeps the last act.
+    /// </summary>
     private static IEnumerable<RunEvent> News(List<RunEvent> events)
     {
         HashSet<(int, string?)> told = [];

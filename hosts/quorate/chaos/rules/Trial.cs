@@ -2,15 +2,15 @@ namespace Quorate.Cli.Chaos;
 
 /// <summary>The result of one run with a plan.</summary>
 /// <param name="Findings">What the program has done wrong.</param>
-/// <param name="Story">What has led to the findings.</param>
-/// <param name="HasFault">Whether the run has come to the place of its fault.</param>
+/// <param name="Story">The timeline that led to the findings.</param>
+/// <param name="HasFault">Whether the fault was actually injected.</param>
 /// <param name="Disturbance">Why the run proves nothing; null if it was not disturbed.</param>
 internal sealed record RunResult(IReadOnlyList<Finding> Findings, IReadOnlyList<StoryLine> Story, bool HasFault, string? Disturbance)
 {
     /// <summary>The last output of the instances that have printed something.</summary>
     public IReadOnlyList<InstanceOutput> Output { get; init; } = [];
 
-    /// <summary>For how long the run has waited in vain for the program to recover; null if it has not.</summary>
+    /// <summary>How long the run waited for recovery before giving up; null if it did not give up.</summary>
     public TimeSpan? Waited { get; init; }
 
     /// <summary>The watches that a rewrite has fired, and that were not set again.</summary>
@@ -21,7 +21,7 @@ internal sealed record RunResult(IReadOnlyList<Finding> Findings, IReadOnlyList<
     public bool Shows(FindingKind kind) => Findings.Any(finding => finding.Kind == kind);
 }
 
-/// <summary>What the runs of a plan add up to.</summary>
+/// <summary>The combined verdict of a plan's runs.</summary>
 internal enum TrialOutcome
 {
     /// <summary>The plan needs another run.</summary>
@@ -31,19 +31,19 @@ internal enum TrialOutcome
 
     Failed,
 
-    /// <summary>The user has excluded the plan, or the place of its fault did not come.</summary>
+    /// <summary>The user excluded the plan, or its fault was never triggered.</summary>
     Skipped,
 
     /// <summary>The runs were disturbed, or a finding did not repeat.</summary>
     Undecided,
 }
 
-/// <summary>The runs of one plan. A disturbed run counts for nothing, and a finding only if it repeats.</summary>
+/// <summary>The runs of one plan. Disturbed runs are ignored, and a finding must be reproduced to count.</summary>
 /// <param name="plan">The plan.</param>
 /// <param name="isExcluded">Whether --skip names the plan.</param>
 internal sealed class Trial(Plan plan, bool isExcluded = false)
 {
-    /// <summary>The most runs that count, and the most that are disturbed. A true race may show in only some of them.</summary>
+    /// <summary>The limit on valid runs, and separately on disturbed runs. A real race may appear in only some runs.</summary>
     public const int RunsMax = 4;
 
     private const int MissesMax = 2;
@@ -81,7 +81,7 @@ internal sealed class Trial(Plan plan, bool isExcluded = false)
         return isDecided && trials.Any(static trial => trial.Outcome == TrialOutcome.Passed) ? ChaosExit.Passed : ChaosExit.Undecided;
     }
 
-    /// <summary>Returns in how many of the runs that count a kind of finding has shown.</summary>
+    /// <summary>Returns the number of valid runs that had this kind of finding.</summary>
     public int Seen(FindingKind kind) => Counted.Count(run => run.Shows(kind));
 
     /// <summary>Takes the result of another run.</summary>

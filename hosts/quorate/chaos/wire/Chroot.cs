@@ -4,10 +4,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>Reads frames, and moves their paths into a subtree and out of it. Frames have no length prefix here.</summary>
+/// <summary>Parses frames, adding a chroot prefix to request paths and removing it from replies. Frames have no length prefix.</summary>
 /// <remarks>
-/// So each run has an empty tree, whether or not the program's library knows chroots. /zookeeper moves, too: Curator would find the
-/// addresses of the real servers there, and bypass the relay.
+/// This gives each run an empty tree, even if the program's library does not support chroots. /zookeeper is redirected too: otherwise
+/// Curator would read the real servers' addresses there, and bypass the relay.
 /// </remarks>
 /// <param name="root">The path of the subtree.</param>
 internal sealed class Chroot(string root)
@@ -101,7 +101,7 @@ internal sealed class Chroot(string root)
         return isDone || reader.Failed ? null : op;
     }
 
-    /// <summary>Reads the record of an operation, up to its end if a multi can contain it.</summary>
+    /// <summary>Parses an operation and prefixes its path. Types that can occur in a multi are read fully, to reach the next one.</summary>
     private static PathOperation EnterOperation(ref FrameCopy copy, OpCode op, List<PathWatch> watches)
     {
         if (op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl)
@@ -200,7 +200,7 @@ internal sealed class Chroot(string root)
         private readonly List<byte> _copy = [];
         private int _copied;
 
-        /// <summary>Reads a path of the client. One that is not absolute stays as it is, and is left to the server.</summary>
+        /// <summary>Reads a request path and adds the chroot. A relative path is passed to the server unchanged.</summary>
         /// <param name="isPrefix">Whether the server appends a number, so that "/" means a child of the root.</param>
         public string EnterPath(bool isPrefix = false)
         {
@@ -213,7 +213,7 @@ internal sealed class Chroot(string root)
             return Encoding.UTF8.GetString(path);
         }
 
-        /// <summary>Reads a path of the server, and returns it as the client gets it.</summary>
+        /// <summary>Reads a path from the server, and returns it without the chroot.</summary>
         public string LeavePath()
         {
             var start = Reader.Position;

@@ -39,7 +39,7 @@ internal sealed record PathOperation(OpCode Op, string Path, bool IsEphemeral = 
 /// <summary>A watch of a connection. Its type is never <see cref="WatcherType.Any"/>.</summary>
 internal readonly record struct PathWatch(WatcherType Type, string Path)
 {
-    /// <summary>Whether the program may want to keep it. A watch on a sequential znode is that of a waiter in a queue.</summary>
+    /// <summary>Whether the watch may be meant to last. A watch on a sequential znode only waits for a predecessor in a queue.</summary>
     public bool CanBeExpected => !Shapes.IsSequential(Path) && !Shapes.IsSystem(Path);
 
     /// <summary>Whether the plan "rewrite" makes it fire.</summary>
@@ -55,10 +55,10 @@ internal readonly record struct PathWatch(WatcherType Type, string Path)
 }
 
 /// <summary>The result of a request.</summary>
-/// <param name="Error">Its code. That of a multi is the code of the operation that has failed.</param>
+/// <param name="Error">The error code. For a multi, the code of the failed operation.</param>
 /// <param name="Created">The paths of the znodes that it has created, with their sequence numbers.</param>
 internal sealed record Reply(ErrorCode Error, IReadOnlyList<string> Created)
 {
-    /// <summary>The result of a request whose connection has ended first. The server may have carried it out.</summary>
+    /// <summary>The result of a request whose connection closed before the reply. The server may have executed it.</summary>
     public static Reply Unknown { get; } = new(ErrorCode.ConnectionLoss, []);
 }
