@@ -104,7 +104,7 @@ internal sealed class Relay : IAsyncDisposable
         await Task.WhenAll(_links.Values.ToList());
     }
 
-    private Task Audible() => _silence?.Task ?? Task.CompletedTask;
+    private Task UntilSilenceEnds() => _silence?.Task ?? Task.CompletedTask;
 
     private async Task Accept()
     {
@@ -186,7 +186,7 @@ internal sealed class Relay : IAsyncDisposable
             }
             catch (Exception e) when (FrameSocket.IsEnd(e))
             {
-                await relay.Audible();
+                await relay.UntilSilenceEnds();
             }
             Dispose();
         }
@@ -197,7 +197,7 @@ internal sealed class Relay : IAsyncDisposable
             var prefix = await client.ReadPrefix(default);
             var isWord = Array.TrueForAll(prefix, static letter => char.IsAsciiLetterLower((char)letter));
             var request = isWord ? null : await client.ReadFrame(prefix, default);
-            await relay.Audible();
+            await relay.UntilSilenceEnds();
             if (_isClosed || (request is not null && client.HasEnded))
                 return false;
             _server = await FrameSocket.Connect(relay._server, default);
@@ -214,7 +214,7 @@ internal sealed class Relay : IAsyncDisposable
             var granted = ProgramSession.Granted(response);
             if (granted is not null)
                 relay._sessions[granted.Id] = granted;
-            await relay.Audible();
+            await relay.UntilSilenceEnds();
             ObjectDisposedException.ThrowIf(_isClosed, this);
             Session = granted?.Id;
             _session = granted?.Id ?? 0;
@@ -246,7 +246,7 @@ internal sealed class Relay : IAsyncDisposable
             while (true)
             {
                 var (request, frame) = relay._chroot.Enter(await client.Read(default));
-                await relay.Audible();
+                await relay.UntilSilenceEnds();
                 if (request.Op == OpCode.Auth)
                     ReportLogin(frame);
                 else if (request.Op != OpCode.Ping && !Admit(request))
@@ -287,7 +287,7 @@ internal sealed class Relay : IAsyncDisposable
             while (true)
             {
                 var frame = await _server!.Read(default);
-                await relay.Audible();
+                await relay.UntilSilenceEnds();
                 var xid = BinaryPrimitives.ReadInt32BigEndian(frame);
                 var translated = xid == Chroot.NotificationXid ? TakeNotification(frame) : TakeReply(xid, frame);
                 if (translated is null)

@@ -48,7 +48,7 @@ internal static class Ensemble
             member.Start();
         stop.Token.Register(() =>
         {
-            members.ForEach(static member => member.Ask());
+            members.ForEach(static member => member.RequestStop());
             late.CancelAfter(StopTimeout);
         });
         var ends = members.ConvertAll(member => Follow(member, isVerbose, stop.Token));

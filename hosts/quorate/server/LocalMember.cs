@@ -119,7 +119,7 @@ internal sealed class LocalMember(byte id, string folder)
     }
 
     /// <summary>Asks the process to stop.</summary>
-    public void Ask()
+    public void RequestStop()
     {
         if (_process!.HasExited)
             return;
