@@ -13,7 +13,7 @@ internal readonly ref struct AuditedRequest
 
     public required OpCode Operation { get; init; }
 
-    /// <summary>The path in UTF-8, of any length and content; of an auth packet, its scheme; empty if the request has none.</summary>
+    /// <summary>The path in UTF-8, of any length and content. For an auth packet, the scheme. Empty if the request has no path.</summary>
     public required ReadOnlySpan<byte> Path { get; init; }
 
     public required ErrorCode Error { get; init; }

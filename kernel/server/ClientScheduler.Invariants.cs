@@ -3,7 +3,7 @@ namespace Quorate.Kernel;
 public sealed partial class ClientScheduler<TPorts>
 {
     /// <summary>Checks the queues between two batches.</summary>
-    /// <param name="connections">All connections whose end has not been delivered, in any order.</param>
+    /// <param name="connections">All connections whose close event has not been delivered, in any order.</param>
     internal void CheckInvariants(IEnumerable<ScheduledConnection> connections)
     {
         var queuedBytes = 0L;

@@ -37,7 +37,9 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
 {
     private const int FramesPerTurn = 32;
 
-    /// <summary>The buffers of one connection that a host fills without a turn. Beyond them, it may never read up to the end.</summary>
+    /// <summary>
+    /// The bytes that a host reads from a connection without a turn. Beyond this limit, it may never reach the end of the stream.
+    /// </summary>
     private const int ReadAheadBytes = 32 << 10;
 
     private readonly Queue<ScheduledConnection> _scheduled = new();
@@ -45,8 +47,8 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     private readonly Arena _authPacket = new(initial: 256, kept: 4096);
 
     /// <summary>
-    /// The bytes after which a turn ends. Throttling takes effect only after the turn, so the server must buffer the rest of it. If the
-    /// turns of its waiting writers exceeded the budget, it would close their connections.
+    /// The byte limit of a turn. Throttling takes effect only after a turn, so the server must buffer the rest of that turn. If these
+    /// buffered requests exceeded the client memory budget, the server would close the writers' connections.
     /// </summary>
     private readonly long _bytesPerTurn = Math.Max(limits.ClientBytes / 1024, 8 << 10);
 
@@ -103,7 +105,7 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
         UpdatePause(connection);
     }
 
-    /// <summary>Delivers the <see cref="SaslStep"/> for a sasl packet, and continues with the frames behind it.</summary>
+    /// <summary>Delivers the <see cref="SaslStep"/> for a SASL packet, and resumes delivering the frames queued after it.</summary>
     internal void SaslEvaluated(ScheduledConnection connection, ReadOnlySpan<byte> step)
     {
         connection.AwaitsSasl = false;
@@ -199,8 +201,9 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     }
 
     /// <summary>
-    /// Whether a client has given up before the turn of its ConnectRequest. The request would take the session from the client's next
-    /// connection. If the end is still on its way, the connection waits for it, since real requests may come first.
+    /// Whether a client disconnected before its ConnectRequest was delivered. Delivering the stale request would take the session away from
+    /// the client's next connection. If the host has not read to the end of the stream yet, the decision is not final, since real requests
+    /// may still follow.
     /// </summary>
     private static bool SeemsAbandoned(ScheduledConnection connection, out bool isFinal)
     {
@@ -228,8 +231,10 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
         connection.IsClosing || (connection.IsStalled && connection.IsOutputOver)
         || (connection.HasEnd && (connection.IsStalled || connection.IsCongested));
 
-    /// <summary>Whether a connection gets no turn. It is scheduled again when the reason has ended.</summary>
-    /// <remarks>Unread replies are no reason: the server must hear the pings of a slow reader (docs/design/flow.md#slow-readers).</remarks>
+    /// <summary>Whether a connection must skip its turn. It is rescheduled when the condition clears.</summary>
+    /// <remarks>
+    /// Unread replies do not block a turn: the server must receive a slow reader's pings (docs/design/flow.md#slow-readers).
+    /// </remarks>
     private static bool MustWait(ScheduledConnection connection) =>
         (connection.IsThrottled && !HasGivenUp(connection)) || connection.AwaitsSasl || AwaitsFirstReply(connection);
 
@@ -237,8 +242,8 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
         connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd;
 
     /// <summary>
-    /// Whether only the end follows an unanswered ConnectRequest. The end does not wait, or a full log would get a session
-    /// without a client.
+    /// Whether only the close event follows an unanswered ConnectRequest. The close bypasses throttling: otherwise a request that waits for
+    /// log space would later create a session whose client is gone.
     /// </summary>
     private static bool HasGivenUp(ScheduledConnection connection) => connection is { HasReply: false, HasEnd: true, Waiting.Count: 1 };
 

@@ -13,7 +13,7 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// <summary>The number of reply bytes after which the remaining reads wait for the next batch.</summary>
     private const int BatchBytes = 4 << 20;
 
-    /// <summary>The work after which the remaining reads wait, too. A read can take much work and have a short reply.</summary>
+    /// <summary>The work limit after which remaining reads wait for the next batch. An expensive read can have a short reply.</summary>
     private const int BatchWork = BatchBytes * Frontend.ReadWindow.WorkPerByte;
 
     private readonly Effects _effects = new();
@@ -22,7 +22,7 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// <summary>Gets the server.</summary>
     public Server Server => server;
 
-    /// <summary>The bytes of the effects that have collected, until all of them are performed.</summary>
+    /// <summary>The size of the accumulated effects in bytes. It is reset once all of them are performed.</summary>
     internal int EffectBytes => _effects.Arena.Length;
 
     /// <summary>Delivers one input to the server as part of the current batch.</summary>

@@ -39,7 +39,7 @@ public readonly record struct Effect(EffectKind Kind, ulong Subject, Slice Bytes
     internal int Body { get; init; }
 }
 
-/// <summary>The body of a reply that lies in a cache, with room before it for the header and behind it for a Stat.</summary>
+/// <summary>A cached reply body, with space reserved before it for the header and after it for a Stat.</summary>
 internal readonly record struct CachedBody(Arena Cache, Slice Place)
 {
     public const int HeadBytes = sizeof(int) + ReplyHeader.Length, TailBytes = 68;
@@ -88,7 +88,9 @@ public sealed class Effects
     /// <summary>Sends bytes that are already in the arena. Several members may share them.</summary>
     internal void Send(ServerId to, Slice frame) => Add(EffectKind.Send, to.Value, frame);
 
-    /// <summary>Sends a client the whole frames put in <see cref="Writer"/> since the arena ended at <paramref name="start"/>.</summary>
+    /// <summary>
+    /// Sends a client the complete frames written to <see cref="Writer"/> from arena offset <paramref name="start"/> onward.
+    /// </summary>
     internal void Reply(ConnectionId to, int start) => Reply(to, new Slice(start, Arena.Length - start));
 
     /// <summary>Sends a client bytes that are already in the arena. Several connections may share them.</summary>
@@ -96,7 +98,7 @@ public sealed class Effects
     /// <param name="bytes">Whole frames.</param>
     /// <param name="previous">The position of the last reply to this connection, if known. If the new bytes directly follow it, that reply
     /// is extended: one transaction can notify a thousand watchers of ten thousand changes.</param>
-    /// <param name="body">The body that belongs behind the header, if the bytes are one frame that lacks it.</param>
+    /// <param name="body">A cached body to insert after the header, if the bytes are a single frame without its body.</param>
     /// <returns>The position of the reply, or −1 if it cannot be extended.</returns>
     internal int Reply(ConnectionId to, Slice bytes, int previous = -1, CachedBody body = default)
     {

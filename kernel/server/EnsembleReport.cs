@@ -16,12 +16,15 @@ internal sealed class EnsembleReport
     /// <summary>The members that are missing for a majority, as a sentence; null if that is not why the server has no leader.</summary>
     public string? Missing { get; internal init; }
 
-    /// <summary>What keeps a server without an ensemble from those it is connected with, and what to do; null if nothing does.</summary>
+    /// <summary>
+    /// Why this server cannot join or form a cluster with its connected peers, and the remedy; null if there is no obstacle.
+    /// </summary>
     public string? JoinObstacle { get; internal init; }
 
     /// <summary>
-    /// How many more voters can fail, whichever they are, until no majority is left. Only voters count that have answered, serve and keep
-    /// up with the leader, and only one of two voters without a link. Null if no leader has answered, or no majority works with it.
+    /// How many more voter failures the cluster tolerates in the worst case. A voter counts only if it has responded, is serving and keeps
+    /// up with the leader. Two voters without a link to each other count as one. Null if no leader has responded, or the leader has no
+    /// working majority.
     /// </summary>
     public int? FailuresSurvived { get; internal init; }
 
@@ -34,7 +37,7 @@ internal sealed class EnsembleReport
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
     public IReadOnlyList<MemberReport> Members { get; internal init; } = [];
 
-    /// <summary>The connected servers that are no members, and belong to another ensemble.</summary>
+    /// <summary>The connected servers that are not members and belong to another cluster.</summary>
     public IReadOnlyList<ServerId> OfOtherEnsemble { get; internal init; } = [];
 
     /// <summary>Whether all connected members have answered <see cref="OperatorRequest.AskMembers"/>.</summary>
@@ -59,19 +62,21 @@ internal sealed class MemberReport
     /// <summary>Whether the server is connected with the member, or is that member.</summary>
     public bool IsConnected { get; internal init; }
 
-    /// <summary>Whether a server with another data folder runs under the member's id. It counts only once a reconfig accepts it.</summary>
+    /// <summary>Whether a server with a different data directory uses the member's id. It counts only once a reconfig accepts it.</summary>
     public bool HasOtherDisk { get; internal init; }
 
     /// <summary>Another member with the same disk id, because both began on copies of one data folder; null for none.</summary>
     internal ServerId? SharesDiskIdWith { get; init; }
 
-    /// <summary>Whether a server of another ensemble, or with a state for a new one, runs under the id of the member.</summary>
+    /// <summary>
+    /// Whether the server using this member's id belongs to another cluster, or holds the initial state of a new cluster.
+    /// </summary>
     public bool HasOtherEnsemble { get; internal init; }
 
     /// <summary>Whether the leader has answered, and says that the member does not keep up or is being repaired.</summary>
     public bool IsBehind { get; internal init; }
 
-    /// <summary>The members that have answered, and with which this member says that it has no link.</summary>
+    /// <summary>The responding members to which this member reports having no link.</summary>
     public IReadOnlyList<ServerId> NotConnectedTo { get; internal init; } = [];
 
     /// <summary>The bytes of its last <see cref="OperatorRequest.DescribeHost"/>; empty if it did not answer, or has none.</summary>
@@ -80,11 +85,11 @@ internal sealed class MemberReport
     /// <summary>Whether the member did not answer, and still sends frames in a format version older than the committed version.</summary>
     public bool SendsOlderFormat { get; internal init; }
 
-    /// <summary>The state in which the member described itself; null if it did not answer.</summary>
+    /// <summary>The state that the member reported; null if it did not respond.</summary>
     public MemberState? State { get; internal init; }
 }
 
-/// <summary>A link that has stayed much slower than its best.</summary>
+/// <summary>A link whose round-trip time has stayed far above its best value.</summary>
 /// <param name="To">The id of the voter at the other end.</param>
 /// <param name="RoundTrip">The mean round trip of the last few seconds.</param>
 /// <param name="Best">The shortest round trip that this end remembers.</param>

@@ -1,19 +1,21 @@
 namespace Quorate.Kernel;
 
-/// <summary>The memory that a host retains for clients, and the division of the room that the server leaves for it, in bytes.</summary>
-/// <remarks>Replies and requests can each take all the room that is free. Each has a floor, so that neither stops the other.</remarks>
+/// <summary>The bytes that a host buffers for clients, and how its share of the client memory budget is split.</summary>
+/// <remarks>Replies or requests may each use all free memory. Each has a guaranteed minimum, so neither can starve the other.</remarks>
 /// <param name="Replies">Replies and events that clients have not read.</param>
-/// <param name="PartialRequests">Requests that are received in part.</param>
-/// <param name="Other">What has a limit of its own: queued and unread requests, logins, and connections that wait to be admitted.</param>
+/// <param name="PartialRequests">Partially received requests.</param>
+/// <param name="Other">Buffers with separate limits: queued and unread requests, logins, and connections awaiting admission.</param>
 internal readonly record struct HostBuffers(long Replies, long PartialRequests, long Other)
 {
-    /// <summary>The weight of the buffer of a request. The buffer has grown by doubling, which leaves holes of the same size.</summary>
+    /// <summary>
+    /// The accounting factor for request buffers. They grow by doubling, and the discarded buffers add up to the same size again.
+    /// </summary>
     public const int RequestWeight = 2;
 
     /// <summary>The unit to which reports are rounded, so that most batches need no report.</summary>
     private const long UnitBytes = 64 << 10;
 
-    /// <summary>Sockets take bytes without an input for the server. So a host measures them this often while memory is scarce.</summary>
+    /// <summary>How often a host polls its sockets while memory is scarce. Socket buffers drain without producing a server input.</summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>The shortest time between two reports that the same slow client has read a part of its replies.</summary>
@@ -28,7 +30,9 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
     /// <summary>Returns how long a client may make no progress while others need its memory.</summary>
     public static TimeSpan StallTimeout(Settings settings) => settings.FlowControlTimeout / 4;
 
-    /// <summary>Returns the unread bytes above which one client is closed: the longest list, and the events behind it.</summary>
+    /// <summary>
+    /// Returns the unread bytes above which a client is disconnected: the largest list reply plus the events queued after it.
+    /// </summary>
     public static long RepliesOfOneMax(Limits limits)
     {
         var list = Math.Min(limits.ListBytes, limits.ClientBytes / 2);
@@ -36,18 +40,20 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
         return Math.Max(list + events, 2L * limits.FrameBytes);
     }
 
-    /// <summary>Returns the limit of <see cref="Replies"/>, if all buffers together have this much room.</summary>
+    /// <summary>Returns the limit for <see cref="Replies"/>, given the total budget for all buffers.</summary>
     public long RepliesMax(Limits limits, long room) => Math.Max(room - Total + Replies, Floor(limits, divisor: 16));
 
-    /// <summary>Returns the limit of <see cref="PartialRequests"/>, if all buffers together have this much room.</summary>
+    /// <summary>Returns the limit for <see cref="PartialRequests"/>, given the total budget for all buffers.</summary>
     public long PartialRequestsMax(Limits limits, long room) =>
         Math.Max((room - Replies - Other) / RequestWeight, Floor(limits, divisor: 32));
 
-    /// <summary>Returns the limit of what the system retains in sockets, beside these buffers of the process.</summary>
-    /// <remarks>The floor is high: that memory lies outside of the heap.</remarks>
+    /// <summary>
+    /// Returns the limit for the operating system's socket buffers, which share the budget with these in-process buffers.
+    /// </summary>
+    /// <remarks>The minimum is high because socket buffers are outside the heap.</remarks>
     public long SocketsMax(Limits limits, long room) => Math.Max(room - Total, Floor(limits, divisor: 2));
 
-    /// <summary>Returns whether so little of the room is free that clients which make no progress must give their part back.</summary>
+    /// <summary>Returns whether so little of the budget is free that memory must be reclaimed from stalled clients.</summary>
     public bool AreScarce(long room) => Total > room / 4 * 3;
 
     private static long Floor(Limits limits, int divisor) => Math.Max(limits.ClientBytes / divisor, 4L * limits.FrameBytes);

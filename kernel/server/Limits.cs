@@ -14,7 +14,7 @@ namespace Quorate.Kernel;
 /// </remarks>
 public sealed record Limits
 {
-    /// <summary>The number of reads of a new connection that are admitted at once.</summary>
+    /// <summary>The initial read window: how many reads a new connection may have admitted simultaneously.</summary>
     internal const int InitialReadWindow = 2;
 
     /// <summary>The largest allowed value of <see cref="FrameBytes"/>.</summary>
@@ -41,26 +41,28 @@ public sealed record Limits
     public int ConnectionsPerAddress { get; init; } = 60;
 
     /// <summary>
-    /// TLS handshakes of clients at a time. At the limit, the oldest is ended if it takes too long, otherwise the new one waits. Enforced
-    /// by the host.
+    /// The maximum number of concurrent client TLS handshakes. At the limit, the oldest is aborted if it is taking too long; otherwise the
+    /// new one waits. Enforced by the host.
     /// </summary>
     internal int TlsHandshakes { get; init; } = 512;
 
     /// <summary>
-    /// Handshakes on the port for members at a time, whether or not the peer is a member. At the limit, the oldest is ended if it takes too
-    /// long, otherwise the new one. Enforced by the host.
+    /// The maximum number of concurrent handshakes on the peer port, from members or others. At the limit, the oldest is aborted if it is
+    /// taking too long; otherwise the new one is. Enforced by the host.
     /// </summary>
     internal int PeerHandshakes { get; init; } = 256;
 
-    /// <summary>Sasl packets that are evaluated at a time. Further ones wait, since Kerberos may block. Enforced by the host.</summary>
+    /// <summary>
+    /// The maximum number of SASL packets evaluated concurrently, since Kerberos may block. Others wait. Enforced by the host.
+    /// </summary>
     internal int SaslExchanges { get; init; } = 16;
 
-    /// <summary>Connections of each HTTP port. Further connections are closed at once. Enforced by the host.</summary>
+    /// <summary>The maximum number of connections per HTTP port. Additional ones are closed immediately. Enforced by the host.</summary>
     internal int HttpConnections { get; init; } = 128;
 
     /// <summary>
-    /// File descriptors reserved for files and members. A client connection that would take one is closed at once. Members can take half of
-    /// them. Null for an eighth of those that the process can have, 64 to 1024. Enforced by the host.
+    /// File descriptors reserved for files and peer links; links may use half of them. A client connection that would need one is closed
+    /// immediately. Null means an eighth of the process limit, clamped to between 64 and 1024. Enforced by the host.
     /// </summary>
     internal int? ReservedDescriptors { get; init; }
 
@@ -90,12 +92,12 @@ public sealed record Limits
     /// </summary>
     public long ClientBytes { get; init; } = 16L << 30;
 
-    /// <summary>What an idle connection counts towards <see cref="ClientBytes"/>. A host that has sockets sets it.</summary>
+    /// <summary>The bytes charged to <see cref="ClientBytes"/> for an idle connection. Set by hosts that use sockets.</summary>
     internal int ConnectionBytes { get; init; }
 
     /// <summary>
-    /// Bytes of received requests that wait to be processed, of all connections. Beyond it, the server stops reading from connections that
-    /// send until theirs are processed. Enforced by the host.
+    /// The maximum total size of received but unprocessed requests, in bytes. Over the limit, a connection that sends more is paused until
+    /// its queued requests are processed. Enforced by the host.
     /// </summary>
     internal long QueuedRequestBytes { get; init; } = 64L << 20;
 
@@ -105,7 +107,7 @@ public sealed record Limits
     /// </summary>
     internal int AnswerBytesPerBatch { get; init; } = 128 << 10;
 
-    /// <summary>The most reads of a connection that the server admits at once. The size of their replies does not matter.</summary>
+    /// <summary>The maximum read window: how many reads a connection may have admitted simultaneously, regardless of reply size.</summary>
     internal int ReadWindowMax { get; init; } = 256;
 
     /// <summary>
@@ -121,10 +123,12 @@ public sealed record Limits
     /// </summary>
     public int ListBytes { get; init; } = 64 << 20;
 
-    /// <summary>Bytes of a list that is answered however little memory is free. Only a getChildren can have a longer one.</summary>
+    /// <summary>
+    /// The largest list reply that is sent regardless of free memory, in bytes. Only getChildren can return a longer list.
+    /// </summary>
     internal int ShortListBytes => (int)Math.Min(ListBytes, Math.Max(FrameBytes, Math.Min(ClientBytes / 20, 16 << 20)));
 
-    /// <summary>Bytes of a list of children from which it is cached. Only the simulator sets it.</summary>
+    /// <summary>The minimum size of a cached child list, in bytes. Only the simulator sets it.</summary>
     internal int CachedListBytes { get; init; } = 1024;
 
     /// <summary>
@@ -133,10 +137,10 @@ public sealed record Limits
     /// </summary>
     internal int ListingLines { get; init; } = 50_000;
 
-    /// <summary>Bytes of these lines. When they are reached, further lines are left out.</summary>
+    /// <summary>The maximum size of a four-letter word listing, in bytes. Further lines are omitted.</summary>
     internal int ListingBytes { get; init; } = 4 << 20;
 
-    /// <summary>Frames of clients after which a batch gives no further connection a turn.</summary>
+    /// <summary>The client frame limit per batch. Once it is reached, no further connection gets a turn.</summary>
     internal int FramesPerBatch { get; init; } = 512;
 
     /// <summary>Entries applied per batch. Further entries wait for the next batch, so that other requests run in between.</summary>
@@ -213,23 +217,23 @@ public sealed record Limits
     internal long NotificationBytesPerTransaction { get; init; } = 32 << 20;
 
     /// <summary>
-    /// Bytes of a list of children from which its events may be delayed by up to a second (docs/design/watches.md#delayed-events).
+    /// The minimum size of a child list, in bytes, for which watch events may be delayed by up to a second
+    /// (docs/design/watches.md#delayed-events).
     /// </summary>
     internal int PacedListBytes { get; init; } = 4096;
 
-    /// <summary>The one-shot child watches on a directory from which its events may be delayed. Only the simulator sets it.</summary>
+    /// <summary>The minimum number of one-shot child watches on a znode for its events to be delayed. Only the simulator sets it.</summary>
     internal int PacedWatchers { get; init; } = 4;
 
     /// <summary>
-    /// The rate at which these watchers together may read the list before their events are delayed. It also limits a queue whose next
-    /// change waits for the event, so it must be a real load for a server. Only the simulator sets it.
+    /// The combined rate at which a znode's watchers may reread its child list before their events are delayed. The delay also slows a
+    /// queue whose next change waits for the event, so the rate must be high enough to be a real load. Only the simulator sets it.
     /// </summary>
     internal int PacedBytesPerSecond { get; init; } = 16 << 20;
 
     /// <summary>
-    /// Entries of long access control lists that are compared with identities to notify the watchers of one transaction. Each watcher with
-    /// other identities needs its own check. At the limit, the connections of watchers that need another check are closed. Their sessions
-    /// continue.
+    /// The maximum number of entries of long ACLs that are checked to notify the watchers of one transaction. Each distinct set of
+    /// identities needs its own check. At the limit, watchers that need another check are disconnected. Their sessions survive.
     /// </summary>
     internal int AclEntriesPerTransaction { get; init; } = 1_000_000;
 
@@ -291,7 +295,10 @@ public sealed record Limits
     /// <summary>Bytes of a snapshot on their way to the disk, or to another member. At the limit, the snapshot waits.</summary>
     internal int SnapshotBytesInFlight { get; init; } = 4 << 20;
 
-    /// <summary>Bytes of changing znodes that a waiting snapshot still takes. At the limit, the next entry waits to be applied.</summary>
+    /// <summary>
+    /// The extra bytes that a snapshot waiting for the disk may buffer for znodes that are about to change. At the limit, applying entries
+    /// pauses.
+    /// </summary>
     internal int SnapshotOverflowBytes { get; init; } = Trees.TreeCursor.OverflowBytes;
 
     /// <summary>The last value of the zxid counter. The next entry needs a new term.</summary>

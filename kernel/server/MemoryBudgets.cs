@@ -1,15 +1,13 @@
 namespace Quorate.Kernel;
 
-/// <summary>The division of the memory of a process: a budget for the tree, one for clients, and the buffers of the log.</summary>
-/// <remarks>
-/// The tree can hold 1.4 times what it counts. The parts are chosen so that all fit even then (docs/design/limits.md#memory).
-/// </remarks>
+/// <summary>Splits the process memory into budgets for the tree, the clients and the log buffers.</summary>
+/// <remarks>The tree can use 1.4 times its accounted size. The shares are chosen to fit even then (docs/design/limits.md#memory).</remarks>
 internal static class MemoryBudgets
 {
     /// <summary>The bytes for the runtime, and for buffers that hold a few requests however small the memory is.</summary>
     private const long Reserved = 40 << 20;
 
-    /// <summary>Returns the default limits of a process with this much memory, for the largest frame that the limits name.</summary>
+    /// <summary>Scales the default limits to the available memory, while still allowing for the maximum frame size.</summary>
     public static Limits Apply(Limits limits, long available)
     {
         var memory = Math.Max(available - Reserved, available / 4);

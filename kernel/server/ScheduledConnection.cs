@@ -45,19 +45,21 @@ public abstract class ScheduledConnection(ConnectionId id)
 
     internal bool IsScheduled { get; set; }
 
-    /// <summary>Whether a sasl packet is being evaluated. The inputs behind it wait.</summary>
+    /// <summary>Whether a SASL packet is being evaluated. Later inputs wait.</summary>
     internal bool AwaitsSasl { get; set; }
 
     /// <summary>Whether the host reads no further until it is told that the queued frames are handled.</summary>
     internal bool AwaitsHandled { get; set; }
 
-    /// <summary>Whether the end of the connection was received.</summary>
+    /// <summary>Whether the connection's close event was received.</summary>
     internal bool HasEnd { get; set; }
 
-    /// <summary>Whether the end of the connection was delivered. No input may follow it.</summary>
+    /// <summary>Whether the close event was delivered to the server. No input may follow it.</summary>
     internal bool HasDeliveredEnd { get; set; }
 
-    /// <summary>Returns whether the client has ended the connection, although the host has not read up to that end yet.</summary>
+    /// <summary>
+    /// Returns whether the client has closed the connection, although the host has not read to the end of the stream yet.
+    /// </summary>
     internal virtual bool IsEndOnItsWay() => false;
 
     /// <summary>

@@ -62,7 +62,7 @@ public sealed partial class Server
         }
     }
 
-    /// <summary>Checks that the host will call in time. Other inputs usually hide a missing deadline.</summary>
+    /// <summary>Checks that <see cref="NextDeadline"/> covers all pending work. Unrelated inputs usually mask a missing deadline.</summary>
     private void CheckDeadline()
     {
         var now = _context.Now.Instant;

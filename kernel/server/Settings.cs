@@ -39,8 +39,8 @@ public sealed record Settings
     public TimeSpan MaxSessionTimeout { get; init; } = TimeSpan.FromSeconds(40);
 
     /// <summary>
-    /// The longest session timeout that waits for client memory allow for. Some systems set <see cref="MaxSessionTimeout"/> to many hours,
-    /// and no client should wait for another for that long.
+    /// The session timeout from which flow control derives its timeouts. It is capped because some systems set
+    /// <see cref="MaxSessionTimeout"/> to many hours, and no client should wait that long for another client's memory.
     /// </summary>
     internal TimeSpan FlowControlTimeout => MaxSessionTimeout < FlowControlTimeoutMax ? MaxSessionTimeout : FlowControlTimeoutMax;
 
@@ -53,7 +53,7 @@ public sealed record Settings
     /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The time after which the next confirmation round or touch report does not wait for the last response.</summary>
+    /// <summary>The delay after which the next confirmation round or touch report is sent even if the previous one is unanswered.</summary>
     internal TimeSpan PipelineInterval => HeartbeatInterval / 20;
 
     /// <summary>Gets or initializes the minimum time that a member waits without a leader before starting an election.</summary>
@@ -144,10 +144,12 @@ public sealed record Settings
     /// <summary>Whether this member, while it leads, changes the membership by itself (docs/design/autopilot.md).</summary>
     internal bool Autopilot { get; init; }
 
-    /// <summary>The name of the file with the wanted members; null for none. With one, no reconfig changes members or roles.</summary>
+    /// <summary>
+    /// The name of the desired members file; null for none. If it is set, a reconfig request cannot change members or roles.
+    /// </summary>
     internal string? MembersFile { get; init; }
 
-    /// <summary>Whether this server may start a new ensemble of <see cref="Ensemble"/>. Otherwise it can only join one.</summary>
+    /// <summary>Whether this server may bootstrap a new cluster from <see cref="Ensemble"/>. Otherwise it can only join one.</summary>
     internal bool MayFoundEnsemble { get; init; } = true;
 
     /// <summary>Whether this server's line in <see cref="Ensemble"/> is from its data directory: the configuration has none.</summary>
@@ -156,7 +158,7 @@ public sealed record Settings
     /// <summary>The time for which an empty server must run at the address of a member before the autopilot accepts it.</summary>
     internal TimeSpan NewDiskStableTime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The shortest time between two new disks that the autopilot accepts for one member.</summary>
+    /// <summary>The minimum interval between two disk replacements that the autopilot accepts for the same member.</summary>
     internal TimeSpan ReplacementInterval { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>Gets or initializes the digest identity (user:base64) with superuser rights, or <see langword="null"/> for none.</summary>
@@ -209,7 +211,7 @@ public sealed record Settings
     /// <summary>Whether the journal has a directory of its own. Otherwise conf shows the size of all files for both directories.</summary>
     internal bool HasJournalDirectory { get; init; }
 
-    /// <summary>Returns <see cref="ConfLines"/> with the current values of those that change.</summary>
+    /// <summary>Returns <see cref="ConfLines"/> with the current directory sizes and peer type filled in.</summary>
     /// <param name="mode">The mode, as in srvr. A reconfig may have changed the role of the server line.</param>
     /// <param name="diskBytes">The sizes of the files, in bytes.</param>
     internal IReadOnlyList<string> CurrentConfLines(string mode, (long Snapshots, long Journal) diskBytes)
@@ -230,18 +232,18 @@ public sealed record Settings
     internal IReadOnlyList<string> EnviLines { get; init; } = [];
 
     /// <summary>
-    /// The end of the rollback window. Until then new sessions get the passwords that ZooKeeper accepts, so that they survive an export.
-    /// Everybody can compute these passwords. The clock and the setting of the leader count.
+    /// The end of the rollback window. Until then, new sessions get passwords that ZooKeeper accepts, so that they survive an export.
+    /// Anyone can compute these passwords. Only the leader's clock and setting are used.
     /// </summary>
     internal WallTime RollbackWindowEnd { get; init; }
 
     /// <summary>Whether the host reports <see cref="Server.Readiness"/>, for which a follower may have to ask the leader.</summary>
     internal bool TracksReadiness { get; init; }
 
-    /// <summary>Whether the server begins by following ZooKeeper, on a folder that was imported for that.</summary>
+    /// <summary>Whether the server starts by following ZooKeeper's log, on a data directory imported for a takeover.</summary>
     internal bool FollowsZooKeeper { get; init; }
 
-    /// <summary>The newest format version of folders and members that the server accepts. Tests raise it.</summary>
+    /// <summary>The newest format version that the server accepts in data directories and from peers. Tests raise it.</summary>
     internal uint NewestFormat { get; init; } = FormatVersion.Newest;
 
     /// <summary>Returns the member ID, omitting secrets.</summary>

@@ -51,7 +51,7 @@ public interface ITrace
     /// <summary>Reports that a client at an address and port has opened or resumed a session at this member.</summary>
     internal void SessionConnected(SessionId session, ReadOnlySpan<byte> endpoint, int timeoutMilliseconds) { }
 
-    /// <summary>Reports the end of such a connection, unless its client has only read and then closed its session.</summary>
+    /// <summary>Reports that a session's connection has closed, unless the client only read and then closed its session.</summary>
     internal void SessionDisconnected(SessionId session, ReadOnlySpan<byte> endpoint, bool hasWritten) { }
 
     /// <summary>Reports that this leader has decided to close a silent session.</summary>
@@ -68,7 +68,7 @@ public interface ITrace
     /// <summary>Whether <see cref="Requested"/> is called.</summary>
     internal bool SeesRequests => false;
 
-    /// <summary>Reports what a client of this member has changed or tried to change, and each read that was not permitted.</summary>
+    /// <summary>Reports each attempted write and each denied read by this member's clients.</summary>
     internal void Requested(in AuditedRequest request) { }
 }
 

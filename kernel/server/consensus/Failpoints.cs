@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// A named place in the kernel. At a branch, the simulator can choose a correct path that is rare otherwise. At a moment, it can begin a
-/// fault. No promise of the kernel depends on the choice (simulation/docs/failpoints.md).
+/// A named hook for the simulator. At a branch failpoint, it can force a correct but rarely taken path. At a moment failpoint, it can
+/// inject a fault. No guarantee depends on either (simulation/docs/failpoints.md).
 /// </summary>
 internal enum Failpoint : byte
 {
@@ -10,9 +10,9 @@ internal enum Failpoint : byte
 
     /// <summary>The leader has no room for proposals until its entries are applied.</summary>
     LogFull,
-    /// <summary>The leader has no room for its own entries either.</summary>
+    /// <summary>The leader's log has no space even for housekeeping entries.</summary>
     UpkeepFull,
-    /// <summary>A follower has no room for entries until those before are flushed.</summary>
+    /// <summary>A follower reports a full log until its earlier entries are flushed.</summary>
     FollowerFull,
     /// <summary>The leader refuses forwarded proposals.</summary>
     ForwardRefused,
@@ -24,7 +24,7 @@ internal enum Failpoint : byte
     SlowSnapshot,
     /// <summary>A snapshot is sent in small portions.</summary>
     SmallPortions,
-    /// <summary>Applied entries leave the memory at once.</summary>
+    /// <summary>Applied entries are evicted from memory immediately.</summary>
     EvictEntries,
     /// <summary>The leader does not end a joint membership yet.</summary>
     StayJoint,
@@ -33,7 +33,7 @@ internal enum Failpoint : byte
 
     // Branches that are taken once for each time that they are enabled.
 
-    /// <summary>The leader finds that its host was late again.</summary>
+    /// <summary>The leader acts as if its process had paused repeatedly.</summary>
     LateAgain,
     /// <summary>The leader transfers leadership.</summary>
     TransferNow,
@@ -44,7 +44,7 @@ internal enum Failpoint : byte
     /// <summary>A follower gives up its touch report, as when its link breaks.</summary>
     ReportLost,
 
-    // Moments.
+    // Moments: events at which the simulator can inject a fault.
 
     /// <summary>The member has read its disk.</summary>
     Recovered,
@@ -64,9 +64,9 @@ internal enum Failpoint : byte
     SnapshotBegun,
     /// <summary>The member is about to name a received snapshot in its superblock.</summary>
     SnapshotReceived,
-    /// <summary>The leader has appended that a session is silent.</summary>
+    /// <summary>The leader has appended an entry that marks a session as silent.</summary>
     SilenceAppended,
-    /// <summary>The leader has appended the end of a silence.</summary>
+    /// <summary>The leader has appended an entry that marks a silent session as active again.</summary>
     SilenceEnded,
     /// <summary>The leader has appended the expiry of a session.</summary>
     ExpiryAppended,
@@ -74,7 +74,7 @@ internal enum Failpoint : byte
     SnapshotInstalled,
 }
 
-/// <summary>The failpoints of a server, as sets with a bit for each. Only the simulator creates them.</summary>
+/// <summary>A server's failpoints, as bit sets. Only the simulator creates them.</summary>
 internal sealed class Failpoints
 {
     /// <summary>The first branch that is taken only once, and the first moment.</summary>

@@ -18,8 +18,8 @@ internal sealed partial class Raft
     public ulong RequestReadIndex() => _rounds.Request();
 
     /// <summary>
-    /// Returns whether a frame proves that no later leader had been elected when the frame was sent. That needs no round if its sender and
-    /// this leader are a quorum: a later leader has the vote of one of the two, and a member that has voted is no longer in this term.
+    /// Returns whether a frame proves that no later leader had been elected when it was sent. If the sender and this leader form a quorum,
+    /// no round is needed: a later leader needs a vote from one of them, and that voter would have left this term.
     /// </summary>
     public bool IsConfirmedBy(ServerId from, in PeerMessage message) =>
         IsEstablishedLeader && message.Term == Term && _peers.Find(from, message.Sender.DiskId) is { } peer && _peers.IsQuorumWith(peer);

@@ -2,10 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The frames of <see cref="ContradictionCheck"/>.</summary>
+/// <summary>Sends and handles the messages for <see cref="ContradictionCheck"/>.</summary>
 internal sealed partial class Raft
 {
-    /// <summary>Leader only: tells a member that a majority contradicts what it has at an index.</summary>
+    /// <summary>Leader only: tells a member that its entry or state at an index differs from the majority's.</summary>
     public void ReportContradiction(ServerId member, LogIndex index, Effects effects) =>
         Send(member, StateComparisonKind.Contradicted, index, effects);
 
@@ -56,7 +56,8 @@ internal sealed partial class Raft
             + RecoveryText.Replace);
 
     /// <summary>
-    /// Returns what this member has at an index. That may be the position at which it has reported a contradiction with the leader's log.
+    /// Returns this member's log position and state digest at an index. If the entry is not in memory, it falls back to the position at
+    /// which it last reported a conflict with the leader's log.
     /// </summary>
     private StateComparison StateComparisonAt(LogIndex index, StateComparisonKind kind)
     {

@@ -21,13 +21,22 @@ internal sealed partial class Raft
     /// <summary>Whether the term or the vote has changed since <see cref="HardStateSubmitted"/>.</summary>
     public bool HardStateChanged { get; private set; }
 
-    /// <summary>Records that a superblock with the present term and vote is being written.</summary>
+    /// <summary>Records that a superblock with the current term and vote is being written.</summary>
     public void HardStateSubmitted() => HardStateChanged = false;
 
     /// <summary>
     /// Records that the superblock with this term and vote is durable in both slots (docs/design.md#durable-before-it-counts). Only now may
     /// they be sent.
     /// </summary>
+    /// <remarks>
+    /// A member must vote at most once per term, even across a crash. If a vote were sent before it is durable:
+    /// 1. B votes for A in term 5, and A is elected.
+    /// 2. B crashes before the superblock is flushed, and restarts with no record of the vote.
+    /// 3. B votes for C in term 5. Two leaders now append different entries with the same index and term.
+    /// One durable slot is not enough, because corruption of that slot would also undo the vote. Acknowledgements wait for the term too
+    /// (<c>RespondToLeader</c>): a follower that forgot the term could accept entries from a deposed leader.
+    /// Planted bugs: VoteNotWritten, OneSlotSuffices.
+    /// </remarks>
     public void HardStateDurable(Term term, ServerId votedFor, ClockReading now, Effects effects)
     {
         if (term < _durableTerm || (term, votedFor) == (_durableTerm, _durableVote))
@@ -73,8 +82,8 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Whether this member may vote for another. The only voter elects itself instead. Another leader could replace entries that recovery
-    /// takes for committed (docs/design/consensus.md#the-only-voter).
+    /// Whether this member may vote for another. An intact sole voter never does: its recovery treats the whole log as committed, and
+    /// another leader could replace those entries (docs/design/consensus.md#the-only-voter).
     /// </summary>
     private bool MayVote => !_repair.Target.IsUnknown && !(IsSoleVoter && IsIntact);
 
@@ -214,7 +223,7 @@ internal sealed partial class Raft
         {
             VotedFor = from;
             HardStateChanged = true;
-            _electionTimer.ElectionBegan(now.Instant);   // a duplicate of the request is no failed election
+            _electionTimer.ElectionBegan(now.Instant);   // only once, or a duplicate request would count as a failed election
         }
         _isPreVoting = false;
         ResetElectionTimer(now);

@@ -1,12 +1,12 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>What a leader tells operators about its followers. No decision of consensus depends on it.</summary>
+/// <summary>Tracks how well followers keep up with the leader. No vote or commit depends on it.</summary>
 internal sealed partial class Raft
 {
     /// <summary>The number of configured election timeouts by which a synced follower may be behind.</summary>
     private const int SyncElectionTimeouts = 10;
 
-    /// <summary>How often a follower has caught up with this member by entries alone, and with a snapshot.</summary>
+    /// <summary>How many times followers have caught up with this member from the log alone, and how many times from a snapshot.</summary>
     public (long Diff, long Snapshot) Syncs { get; private set; }
 
     /// <summary>Leader only: the number of committed entries that the slowest linked member is not known to hold.</summary>
@@ -27,7 +27,7 @@ internal sealed partial class Raft
         _peers.Links.IsUp(id) && _peers[id] is { Counts: true } peer
         && peer.Sync.IsWithin(SyncElectionTimeouts * _settings.ElectionTimeout, now);
 
-    /// <summary>Leader only: counts the linked members, and by their role the servers that keep up.</summary>
+    /// <summary>Leader only: counts the connected members, and the in-sync voters, observers and non-members.</summary>
     public (int Linked, int Voters, int Observers, int NonMembers) CountFollowers(Instant now)
     {
         var (linked, voters, observers, nonMembers) = (0, 0, 0, 0);

@@ -3,12 +3,13 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// The servers of this ensemble. After a takeover its id changes once (docs/design/takeover.md#identity-after-a-takeover).
+/// Decides which servers belong to this cluster. The cluster id changes once after a takeover
+/// (docs/design/takeover.md#identity-after-a-takeover).
 /// </summary>
 /// <remarks>
-/// A server with the provisional id may be a late member or a stranger. It may follow members that have the final id, and vote for them,
-/// but they neither follow it nor vote for it. That blocks no election: the newest log of any majority holds the entry with the final id,
-/// and its member takes that id as soon as it hears it.
+/// A server with the provisional id may be a late member, or belong to another cluster. It may follow and vote for members that have the
+/// final id, but they neither follow it nor vote for it. This cannot block an election: the member with the newest log in any majority
+/// holds the entry with the final id, and adopts that id as soon as it sees it in a frame.
 /// </remarks>
 internal sealed partial class Raft
 {
@@ -23,7 +24,8 @@ internal sealed partial class Raft
         _peers.Links.RecordHello(from, listsSelf: membership.Includes(Self, Identity.DiskId));
 
     /// <summary>
-    /// Returns whether a server belongs to this ensemble. If only one side has the final id, it must list the disk of the other side.
+    /// Returns whether a server belongs to this cluster. If only one side has the final id, that side's membership must include the other
+    /// side's disk id.
     /// </summary>
     public bool Recognizes(ServerId from, in PeerIdentity sender)
     {
@@ -35,8 +37,8 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Returns whether a frame may be processed. A stranger's frames are refused, with one warning for each link. Once the ensemble has its
-    /// final id, a member that still has the provisional id may neither ask for votes nor bring data.
+    /// Returns whether a frame may be processed. Frames from other clusters are rejected, with one warning per link. Once the cluster has
+    /// its final id, a member that still has the provisional id may neither request votes nor send data.
     /// </summary>
     public bool AdmitOrWarnOfStranger(ServerId from, in PeerMessage message)
     {

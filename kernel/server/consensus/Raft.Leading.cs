@@ -43,8 +43,8 @@ internal sealed partial class Raft
     private Instant DiskStuckAt => IsTransferring ? Instant.Never : _stalls.FlushDeadline(StallTimeout);
 
     /// <summary>
-    /// Sends what a batch has produced, at its end and before the journal is written, so that followers write at the same time. A leader
-    /// sends new entries, heartbeats that are due and the present round; a follower sends its response.
+    /// Sends the batch's frames. Call this before the journal write, so that followers write in parallel with the leader. A leader sends
+    /// new entries, due heartbeats and the current round; a follower sends its response.
     /// </summary>
     public void EndBatch(ClockReading now, Effects effects)
     {
@@ -68,7 +68,7 @@ internal sealed partial class Raft
         foreach (var peer in _peers)
         {
             if (peer.HasOtherDisk)
-                continue;   // with a leader, a replaced disk would accept clients whose requests are never answered
+                continue;   // if it heard a leader, a server on a replaced disk would accept clients that it can never answer
 
             // A probe takes the place of a heartbeat, since the follower responds to both.
             var sendsProbe = peer.Progress is { State: ProgressState.Probe, IsPaused: false };
@@ -120,8 +120,8 @@ internal sealed partial class Raft
         if (Role == Role.Leader && through >= _stalls.CommitDeadline(StallTimeout))
         {
             StepDown("nothing was committed for two election timeouts, although followers are responding", now);
-            _electionTimer.Postpone(StallTimeout);   // members that may do better start first
-            _timeout.ObserveFailure(now.Instant);    // if none does, the disks need more time
+            _electionTimer.Postpone(StallTimeout);   // let healthier members campaign first
+            _timeout.ObserveFailure(now.Instant);    // raise the timeout in case all disks are slow
         }
         if (Role == Role.Leader && through >= DiskStuckAt)
             TransferForStuckDisk(now);
@@ -137,7 +137,7 @@ internal sealed partial class Raft
             _checkAt = since + ElectionTimeout;
     }
 
-    /// <summary>Records that a follower was heard. The silence of a majority can be measured only when it ends.</summary>
+    /// <summary>Records a follower's response. If it renews contact with a majority, the gap is reported to the adaptive timeout.</summary>
     private void RecordHeard(Peer peer, ClockReading now)
     {
         var before = MajorityHeardAt(now);
@@ -177,7 +177,7 @@ internal sealed partial class Raft
         {
             if (_framedBytes >= _limits.InflightBytes)
             {
-                _resumeAt = now.Instant;   // the frames of a batch are bounded, since each follower may need others
+                _resumeAt = now.Instant;   // cap the bytes per batch, since each follower may need different frames
                 return;
             }
             if (!Log.Knows(progress.Next.Previous))

@@ -8,7 +8,7 @@ internal sealed partial class Raft
     /// <summary>Sends the probes that are due. Call this before <see cref="EndBatch"/>, so that they share its packets.</summary>
     public void ProbeLinks(ClockReading now, Effects effects)
     {
-        // A member that has lost its leader keeps probing: it may be a part of the quicker majority.
+        // Keep probing after losing the leader: this member may belong to the faster majority that justifies a handover.
         _hasKnownLeader |= Leader != default;
         if (Failure is not null || !_hasKnownLeader || _peers.IsAlone)
             return;

@@ -2,7 +2,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The frames of <see cref="OutdatedDiskCheck"/>.</summary>
+/// <summary>Sends and handles the messages for <see cref="OutdatedDiskCheck"/>.</summary>
 internal sealed partial class Raft
 {
     /// <summary>Whether this member's disk is an older copy. <see cref="Failure"/> says what to do.</summary>

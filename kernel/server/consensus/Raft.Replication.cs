@@ -2,18 +2,16 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>Proposing, flushing, committing and applying entries.</summary>
 /// <remarks>
-/// Entries of earlier terms cannot be committed before an entry of the leader's own term (thesis §3.6.2). If a full log left no room for
-/// that entry, it could never be committed. Proposals therefore leave room in the ring for no-op entries, since every leader that fails
-/// may leave one behind. With other members they also leave the size of one entry, because the gap before the end of a follower's ring may
-/// be larger.
+/// Entries of earlier terms cannot be committed before an entry of the leader's own term (thesis §3.6.2), so a log too full for that entry
+/// would deadlock. Proposals therefore leave space in the ring for many no-op entries, since every failed leader may leave one behind. With
+/// other members they also leave space for one full-size entry, because a follower's ring may waste more bytes where it wraps around.
 /// <para>
-/// Proposals also leave room for housekeeping: entries that the leader itself appends about sessions (silent, touched, expired).
-/// These must not wait behind clients that keep the log full. The room is a number of small entries beyond the bound. When it is used up,
-/// housekeeping waits for applied entries like everything else. But no proposal is accepted before this room is free again, so every
-/// applied entry makes room for housekeeping first.
+/// Proposals also leave a fixed reserve for housekeeping: the leader's own entries about sessions (silent, touched, expired), which must
+/// not starve while clients keep the log full. If the reserve runs out, housekeeping waits for entries to be applied. No proposal is
+/// accepted until the whole reserve is free again, so freed space goes to housekeeping first.
 /// </para>
 /// <para>
-/// Applied entries stay in memory only as a cache for slow followers. They count as free room, and are evicted when it is needed.
+/// Applied entries stay in memory only as a cache for slow followers. They count as free space, and are evicted on demand.
 /// </para>
 /// </remarks>
 internal sealed partial class Raft
@@ -47,23 +45,23 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Returns whether the leader can append an entry of its own. It may use the room that proposals of clients leave free.
+    /// Returns whether the leader can append a housekeeping entry, which may use the reserve that client proposals leave free.
     /// </summary>
     public bool HasRoomForHousekeeping(int length) =>
         AcceptsEntries && Log.HasRoom(length + ReservedBytes, Droppable, NoOpEntries) && !SeemsFull(Failpoint.UpkeepFull);
 
-    /// <summary>Returns whether the ring can take an entry and still leave all the room for housekeeping.</summary>
+    /// <summary>Returns whether an entry fits in the ring without using the housekeeping reserve.</summary>
     public bool HasRoomBesideHousekeeping(int length) =>
         Log.HasRoom(length + HousekeepingBytes + ReservedBytes, Droppable, HousekeepingEntries + NoOpEntries);
 
-    /// <summary>Returns whether the simulator makes the log full. As with a real limit, applied entries make room again.</summary>
+    /// <summary>Returns whether a failpoint simulates a full log. The log stops being full once all entries are applied.</summary>
     private bool SeemsFull(Failpoint branch) => Applied < Log.Last && TryConsume(branch);
 
     /// <summary>Makes room for a no-op entry of this leader. Returns false if committed entries have to be applied first.</summary>
     public bool TryMakeRoomForNoOp(int length) => Role == Role.Leader && Log.TryMakeRoom(length, Droppable);
 
     /// <summary>
-    /// Evicts applied entries until a proposal of <paramref name="length"/> bytes fits beside the room for housekeeping and no-op entries,
+    /// Evicts applied entries until a proposal of <paramref name="length"/> bytes fits without using the housekeeping and no-op reserves,
     /// or until none are left.
     /// </summary>
     public void MakeRoom(int length)
@@ -84,11 +82,17 @@ internal sealed partial class Raft
         return Log.Append(Term, time, length);
     }
 
-    /// <summary>
-    /// Records that the disk holds the log up to <paramref name="through"/>, an entry of <paramref name="term"/>. The completion is ignored
-    /// if the log has another entry at that index now. Entries that were truncated and then appended again must not count either: the
-    /// journal lowers what a pending flush covers (<see cref="IReplica.Truncating"/>; docs/design/consensus.md#stale-flushes).
-    /// </summary>
+    /// <summary>Records that the disk holds the log up to <paramref name="through"/>, an entry of <paramref name="term"/>.</summary>
+    /// <remarks>
+    /// A flush must count only for the entries that were written before it began. If the index alone were compared:
+    /// 1. A follower begins to flush entry 10 of term 2.
+    /// 2. A new leader replaces that entry with entry 10 of term 3, which is not written yet.
+    /// 3. The old flush completes. The follower acknowledges the new entry, and the leader commits it.
+    /// 4. The follower crashes, which leaves a committed entry on a minority.
+    /// Comparing terms is not enough either: a third leader can bring the original entry back, and it must then be written again.
+    /// So a truncation also lowers the position that the journal's pending flush will report (<see cref="IReplica.Truncating"/>).
+    /// Guarded by StaleFlushTests, and the planted bug TruncatedCountsAsFlushed.
+    /// </remarks>
     public void Flushed(LogIndex through, Term term)
     {
         if (through <= _flushed || through > Log.Last || Log.TermAt(through) != term)
@@ -106,7 +110,7 @@ internal sealed partial class Raft
         Invariant.Holds(index >= Applied);
         Applied = index;
         ApplyMemberships();
-        // Without followers only the journal needs them: a member under repair applies entries before it has written them.
+        // Without followers, evict entries early. Keep unflushed ones: a member under repair applies entries before writing them.
         if (_peers.IsAlone || TryConsume(Failpoint.EvictEntries))
             Log.DropThrough(Droppable);
     }
@@ -116,7 +120,14 @@ internal sealed partial class Raft
         if (Role != Role.Leader)
             return;
         var committed = _peers.IsAlone ? _flushed : new LogIndex(_peers.ReachedByMajority(VoterValue.Match, own: _flushed.Value));
-        // Only entries of the leader's own term are committed by counting. They commit the entries before them (thesis §3.6.2).
+        // Only entries of the leader's own term are committed by counting. They commit the entries before them (thesis §3.6.2). An older
+        // entry can still be replaced while a majority holds it:
+        // 1. A appends x in term 2 and fails. C is elected in term 3, appends y at the same index, and fails too.
+        // 2. A is elected in term 4 and copies x to B. Suppose that A now commits x, and fails again.
+        // 3. B votes for C, whose last term, 3, is newer than B's. C overwrites x with y.
+        // Once B also holds A's no-op entry of term 4, it rejects C. The leader counts its own log only up to the flushed index, since a
+        // crash could otherwise leave a committed entry on a minority.
+        // Planted bugs: CommitsOlderTerms, LeaderCountsUnflushed.
         if (committed < NoOpIndex || committed <= Committed)
             return;
         _stalls.RecordCommit();

@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>A member whose log begins with the transactions of a ZooKeeper server (docs/design/takeover.md).</summary>
 /// <remarks>
-/// An epoch of ZooKeeper has one leader, as a term has. So its members' logs are logs that Raft could have left behind, and an ordinary
-/// election finds the newest of a majority. But their files do not say which transactions were committed.
+/// A ZooKeeper epoch has one leader, like a Raft term. The imported logs are therefore valid Raft logs, and an ordinary election picks the
+/// most up-to-date log of a majority. However, ZooKeeper's files do not record which transactions were committed.
 /// </remarks>
 internal sealed partial class Raft
 {
@@ -84,7 +84,9 @@ internal sealed partial class Raft
         ForgetLeader();
     }
 
-    /// <summary>Rejects the import if the leader has an entry of its own in the place of a transaction that counts as committed.</summary>
+    /// <summary>
+    /// Rejects the import if the leader's log has replaced an imported transaction that this member assumed to be committed.
+    /// </summary>
     private void RejectImportIfReplaced(LogIndex index, Term term, ClockReading now)
     {
         if (index <= Committed && term > Log.TermAt(Committed) && IsCommitAssumed)

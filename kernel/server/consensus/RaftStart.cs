@@ -2,7 +2,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The state with which a member continues after a start. The log has been filled already.</summary>
+/// <summary>The recovered state from which Raft resumes after a start. The log is already loaded.</summary>
 internal readonly record struct RaftStart
 {
     /// <summary>The identity of the member in its frames.</summary>
@@ -21,9 +21,9 @@ internal readonly record struct RaftStart
     /// <summary>The last applied entry. All later ones are in the log.</summary>
     public required LogIndex Applied { get; init; }
 
-    /// <summary>Whether the disk proves that it was in no membership before <see cref="Membership"/>.</summary>
+    /// <summary>Whether the stored state proves that this server was not a member at any time before <see cref="Membership"/>.</summary>
     public bool WasNeverMember { get; init; }
 
-    /// <summary>What the member may have lost.</summary>
+    /// <summary>The last entry that the member may have acknowledged and then lost.</summary>
     public RepairTarget RepairTarget { get; init; }
 }

@@ -2,12 +2,12 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Passes each completion of the disk to the part that made the request.</summary>
+/// <summary>Routes each disk completion to the component that made the request.</summary>
 internal sealed class DiskCompletions(
     ServerContext context, Lifecycle lifecycle, ProposalParts proposals, SnapshotParts snapshots, TakeoverParts takeover,
     Bootstrap bootstrap, ApplyStall applyStall)
 {
-    /// <summary>Processes a completion. A failed write or flush of the journal or the superblock ends the server.</summary>
+    /// <summary>Processes a completion. A failed journal or superblock write or flush is fatal.</summary>
     public void Process(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
         switch (DiskTickets.OwnerOf(ticket))
@@ -51,7 +51,7 @@ internal sealed class DiskCompletions(
     }
 
     /// <summary>
-    /// Acts on what both slots of the superblock hold: the vote of its term, and the snapshot that it names
+    /// Resumes work that was waiting for a change to be durable in both superblock slots, such as a vote or a snapshot reference
     /// (docs/design/storage.md#both-superblock-slots).
     /// </summary>
     private void SuperblockDurable(Effects effects)

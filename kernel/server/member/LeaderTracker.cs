@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Passes a change of the leader, or of the link to the leader, to the parts that must send something again.</summary>
+/// <summary>Notifies the components that must resend messages when the leader, or the link to it, changes.</summary>
 internal sealed class LeaderTracker(
     ServerContext context, ServingRules servingRules, ReadIndex readIndex, ProposalParts proposals, NonMembers nonMembers)
 {

@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Passes the frames of other servers, and the changes of their links, to the parts that they are for.</summary>
+/// <summary>Routes peer frames and link changes to the components that handle them.</summary>
 internal sealed class MemberMessages(
     ServerContext context, Lifecycle lifecycle, ServingParts serving, SessionParts sessions, ProposalParts proposals,
     SnapshotParts snapshots, MembershipParts membership, AutopilotParts autopilot, ApplyParts apply, TakeoverParts takeover,
@@ -20,7 +20,7 @@ internal sealed class MemberMessages(
         admin.Reporter.LinkChanged(peer);
     }
 
-    /// <summary>Processes a frame. Its sender counts even if its message is ignored.</summary>
+    /// <summary>Processes a frame. The sender's identity is recorded even if the message is then ignored.</summary>
     public void FrameReceived(ServerId from, ReadOnlySpan<byte> frame, Effects effects)
     {
         if (!PeerCodec.TryRead(frame, out var message) || !IsSupported(message))

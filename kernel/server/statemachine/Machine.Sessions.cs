@@ -110,6 +110,16 @@ internal sealed partial class Machine
     /// Refusals because the session has expired or moved take a zxid, like failed writes; skipped entries take none
     /// (docs/design/statemachine.md#zxids). The leader has touched the session when it appended the entry. So the entry ends the session's
     /// silence in the log, even if it is refused.
+    /// <para>
+    /// A session's writes must take effect in order, at most once, and only from its current connection (docs/design.md#the-apply-rule).
+    /// The log alone guarantees none of this, and a check in the leader's memory would not survive a leader change:
+    /// - A follower forwards a sequential create. The leader replicates it and fails, and the follower resends it to the next leader.
+    ///   Both copies commit. Without the sequence check, the client gets a second lock znode that it never releases.
+    /// - A follower forwards writes 1 and 2, and the first frame is lost. Applying write 2 would reorder the session's writes.
+    /// - A client moves to another member, sees that its unanswered create had no effect, and repeats it. The first member's copy then
+    ///   reaches the log. Without the attachment check, that copy could take effect as well.
+    /// Guarded by ApplyRuleTests, and the planted bugs DuplicatesApply, GapsApply and MovedWritesApply.
+    /// </para>
     /// </remarks>
     private Outcome? AdvanceSequence(in Command command, out int row)
     {

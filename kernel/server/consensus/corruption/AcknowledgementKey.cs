@@ -5,8 +5,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>The key with which a member makes and checks the tags of its <see cref="AcknowledgedEntry"/> values.</summary>
 /// <remarks>
-/// Each acknowledged entry needs a tag: any of them may be the only one that an older copy of the disk lacks. To prepare an HMAC takes
-/// longer than to compute a tag, so that is done once. A server that is alone never does it.
+/// Every acknowledgement needs a tag, since any entry may be the only one missing from an older copy of the disk. Creating the HMAC costs
+/// more than computing a tag, so it is created once, lazily. A standalone server never needs it.
 /// </remarks>
 internal sealed class AcknowledgementKey(UInt128 key)
 {

@@ -35,7 +35,7 @@ internal sealed class ContradictionCheck(PeerTracker peers)
         }
     }
 
-    /// <summary>Records whether what another member has at an index contradicts this member.</summary>
+    /// <summary>Records whether another member's entry or state digest contradicts this member's.</summary>
     public void RecordComparison(ServerId from, bool contradicts) => _contradictedBy[from.Value] = contradicts;
 
     /// <summary>Leader only: returns whether a majority has acknowledged the leader's entry at an index, or contradicts its log.</summary>

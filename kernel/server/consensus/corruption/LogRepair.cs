@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// What this member may have lost of its log, and which members it helps with their repair (docs/design.md#corrupt-members).
+/// Tracks this member's repair target, and the repair requests that it serves for others (docs/design.md#corrupt-members).
 /// </summary>
 internal sealed class LogRepair(EntryLog log, SeededRandom random)
 {
@@ -18,7 +18,7 @@ internal sealed class LogRepair(EntryLog log, SeededRandom random)
     /// <summary>Whether the target is known, and the log does not reach it yet.</summary>
     public bool LacksEntries => !Target.IsNone && !Target.IsUnknown && !Target.IsReachedAt(log.LastPosition);
 
-    /// <summary>The end of the log for votes: the target as long as the log does not reach it.</summary>
+    /// <summary>The position that a candidate's log is compared with: the target until the log reaches it, then the log's end.</summary>
     public LogPosition VotingPosition => Target.IsNone || Target.IsReachedAt(log.LastPosition) ? log.LastPosition : Target.Position;
 
     public void Restore(RepairTarget target)

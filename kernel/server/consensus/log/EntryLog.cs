@@ -23,12 +23,12 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
     /// <summary>The largest size of a small entry in bytes.</summary>
     public const int SmallBytes = 256;
 
-    /// <summary>The numbers of small entries for which proposals leave room: no-op entries of leaders, and housekeeping.</summary>
+    /// <summary>The numbers of small entries reserved for leaders' no-op entries and for housekeeping.</summary>
     public const int NoOpEntries = 256, HousekeepingEntries = 256;
 
     private const int InitialHeaders = 64, InitialBytes = 8 << 10;
 
-    /// <summary>Beyond this size the ring of bytes gets its whole array at once, so that little is copied when it grows.</summary>
+    /// <summary>Above this size, the byte ring grows directly to its full capacity instead of doubling, to limit copying.</summary>
     private const int DoublingBytesMax = 1 << 20;
 
     private readonly int _entriesMax = limits.LogRingEntries + extraSmallEntries;
@@ -200,8 +200,8 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
 
     /// <summary>Moves the bodies to the start of the ring without gaps, so that all free space follows them.</summary>
     /// <remarks>
-    /// How much fits depends on where the end of the ring divides the free space. Recovery needs this: it must be able to hold whatever the
-    /// ring held before.
+    /// Wraparound can split the free space and reduce capacity. Recovery repacks so that everything that fit in the ring before the restart
+    /// fits again.
     /// </remarks>
     /// <param name="oversizedBytes">
     /// The length of an entry that exceeds this member's limits. The ring grows to hold it too. 0 if there is none.

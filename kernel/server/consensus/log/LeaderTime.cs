@@ -4,19 +4,25 @@ namespace Quorate.Kernel.Consensus;
 /// The time that a leader records in its entries, and how far a member can trust it (docs/design/statemachine.md#leader-time).
 /// </summary>
 /// <remarks>
-/// A leader whose clock is far behind the log cannot know which of the two is wrong. It follows its clock, so that a wrong time does not
-/// last. If the clock was the wrong one, its correction makes new znodes look old. So every member compares the time of the entries with
-/// its monotonic clock, and does not count a leap toward the age of a znode.
+/// A leader whose clock is far behind the log's timestamps cannot tell which is wrong. It follows its clock, so that a wrong timestamp does
+/// not persist. If the clock was wrong, correcting it makes new znodes look old. Every member therefore compares entry timestamps with its
+/// monotonic clock, and excludes forward jumps (leaps) from a znode's age.
 /// </remarks>
 internal sealed class LeaderTime
 {
-    /// <summary>How far the clock may be behind the log so that the time waits for it, in milliseconds.</summary>
+    /// <summary>If the clock is behind the log by at most this many milliseconds, timestamps stand still until it catches up.</summary>
     public const long WaitMax = 20 * 60_000;
 
-    /// <summary>The smallest leap in milliseconds. It is well below every step back, so that the way forward again is noticed.</summary>
+    /// <summary>
+    /// The smallest forward jump that counts as a leap, in milliseconds. Timestamps only step back by more than <see cref="WaitMax"/>, so
+    /// the later correction is always large enough to detect.
+    /// </summary>
     private const long LeapMin = WaitMax / 2;
 
-    /// <summary>How long a member suspects a leap that it has missed. Without a limit, frequent restarts would keep long TTLs.</summary>
+    /// <summary>
+    /// How long a member assumes that it may have missed a leap. Without a limit, frequent restarts would keep znodes with long TTLs from
+    /// ever expiring.
+    /// </summary>
     private static readonly TimeSpan SuspicionMax = TimeSpan.FromHours(1);
 
     private ClockReading? _reference;   // the entry since the last leap whose time was furthest behind the monotonic clock
@@ -53,7 +59,9 @@ internal sealed class LeaderTime
     /// <summary>Records that a snapshot has taken the place of entries, whose times this member never sees.</summary>
     public void SkipEntries() => _reference = null;
 
-    /// <summary>Returns whether a znode that has outlived its lifetime by the wall clock has also done so without the leaps.</summary>
+    /// <summary>
+    /// Returns whether a znode that has expired by the wall clock has also expired when forward clock jumps are excluded.
+    /// </summary>
     /// <param name="modified">The mtime of the znode.</param>
     /// <param name="lifetime">How long the znode must stay after it was modified.</param>
     /// <param name="last">The time of the last entry.</param>

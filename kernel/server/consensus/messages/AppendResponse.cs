@@ -27,13 +27,13 @@ internal enum ResponseFlags : byte
     CannotApply = 32,
 }
 
-/// <summary>The body of a follower's response to appends and heartbeats. It has the present state, so one covers a whole batch.</summary>
+/// <summary>The body of a follower's response to appends and heartbeats. It is cumulative, so one response covers a whole batch.</summary>
 internal readonly record struct AppendResponse
 {
     public const int Bytes = 1 + 1 + AcknowledgedEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
 
     public ResponseFlags Flags { get; init; }
-    /// <summary>The priority with which the member asks for the leadership.</summary>
+    /// <summary>The member's advertised leadership priority.</summary>
     public int Priority { get; init; }
     /// <summary>The last entry up to which the log agrees with the leader's and is flushed.</summary>
     public AcknowledgedEntry Acknowledged { get; init; }
@@ -52,9 +52,9 @@ internal readonly record struct AppendResponse
     /// <summary>The digest of the follower's state at <see cref="Applied"/>.</summary>
     public Digest Digest { get; init; }
     /// <summary>
-    /// A random number that a member under repair draws at its start; otherwise 0. The member may have lost entries that it acknowledged,
-    /// and must not be counted. The leader returns the token once the member is repaired. A member that has lost its disk again since has
-    /// another token.
+    /// A random number chosen at startup by a member whose repair target is unknown; otherwise 0. The member may have lost acknowledged
+    /// entries, and must not count toward a quorum. The leader echoes the token once the repair is complete. A later data loss produces a
+    /// new token, so a stale echo cannot end that repair.
     /// </summary>
     public ulong RepairToken { get; init; }
 

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Consensus;
 /// segment ends where the member restarted or truncated its log. With one frame for each segment, a follower that is behind would wait one
 /// round trip for each.
 /// </summary>
-/// <remarks>A frame must fit into the receiver's memory, which is assumed to equal this member's. It takes half at most.</remarks>
+/// <remarks>A frame uses at most half of the receiver's log ring, which is assumed to be as large as this member's.</remarks>
 internal sealed class CatchUpFrame(Limits limits)
 {
     private readonly Arena _entries = new(initial: 0);

@@ -18,7 +18,7 @@ internal readonly record struct LinkProbe
 {
     public const int Bytes = 2 * sizeof(ulong) + 4 * sizeof(uint) + 3;
 
-    /// <summary>The longest duration that a probe can carry. It stands for one that has not been measured.</summary>
+    /// <summary>Marks an unmeasured duration. It is the largest value that a probe can carry.</summary>
     public static readonly TimeSpan Unknown = new(uint.MaxValue);
 
     /// <summary>The time on the sender's clock.</summary>

@@ -28,7 +28,7 @@ internal enum PeerKind : byte
     /// <summary>Tells the receiver that its log lacks a committed entry that its disk had, so it must stop.</summary>
     Outdated = 13,
 
-    /// <summary>A portion of a snapshot, and its response. Consensus does not read the kinds from here on.</summary>
+    /// <summary>A snapshot chunk, and its response. This kind and the following ones are handled outside <c>Raft.Receive</c>.</summary>
     SnapshotChunk = 32,
     SnapshotResponse = 33,
     /// <summary>A command forwarded to the leader, and the leader's refusal.</summary>

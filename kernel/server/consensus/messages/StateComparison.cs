@@ -7,13 +7,13 @@ internal enum StateComparisonKind : byte
 {
     /// <summary>The leader reports that a majority contradicts the receiver.</summary>
     Contradicted = 1,
-    /// <summary>The sender was reported, and asks what the receiver has.</summary>
+    /// <summary>The sender was told that it contradicts the majority, and asks for the receiver's position and digest.</summary>
     Query = 2,
     /// <summary>The response to a query.</summary>
     Response = 3,
 }
 
-/// <summary>What a member has at an index: the body of a frame between members that contradict each other.</summary>
+/// <summary>A member's log position and state digest at an index, exchanged when members contradict each other.</summary>
 /// <param name="Kind">The purpose of the frame.</param>
 /// <param name="Position">The position in the log; without a term if the sender does not have it in memory.</param>
 /// <param name="State">The digest of the state after that entry; null if the sender does not know it.</param>

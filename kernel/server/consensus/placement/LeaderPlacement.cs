@@ -55,7 +55,7 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, Link
         var bestPriority = settings.Priority;
         foreach (var peer in peers)
         {
-            // A member that is almost ready is waited for, so that the leadership does not climb the priorities one by one.
+            // Wait for an almost stable member with a higher priority, to avoid a series of transfers through the lower priorities.
             var isAlmostStable = peer.Placement.StableAt <= now + StabilizationTime / 2;
             if (!isAlmostStable || peer.Placement.Priority <= bestPriority)
                 continue;

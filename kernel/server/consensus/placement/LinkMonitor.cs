@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The probes that this voter exchanges with all others, and what they show (docs/design/consensus.md#degraded-links).</summary>
+/// <summary>Exchanges probes with the other voters, and evaluates link quality (docs/design/consensus.md#degraded-links).</summary>
 /// <remarks>It has no deadline of its own: probes leave with heartbeats and their responses. No vote or commit depends on it.</remarks>
 internal sealed class LinkMonitor(Settings settings, PeerTracker peers)
 {
@@ -12,7 +12,9 @@ internal sealed class LinkMonitor(Settings settings, PeerTracker peers)
 
     public ReplicationLoad Load { get; } = new(settings.ElectionTimeout);
 
-    /// <summary>Whether this member needs a degraded link to reach a majority. A silent link is no alternative.</summary>
+    /// <summary>
+    /// Whether this member needs a degraded link to reach a majority. Links without measurements do not count as healthy.
+    /// </summary>
     public bool IsDegraded => HasDegradedLink() && !HasMajority(static link => link.IsMeasured && link.Condition < LinkCondition.Degraded);
 
     private TimeSpan ShortestBackoff => BackoffTimeouts * settings.ElectionTimeout;

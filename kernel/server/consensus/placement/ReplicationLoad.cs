@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>An estimate of whether a leader's own traffic may be filling its links. Such delays would follow the leadership.</summary>
+/// <summary>Estimates whether a leader's own traffic is saturating its links. If so, a new leader would have the same delays.</summary>
 /// <remarks>
 /// The capacity of the links is unknown. So the traffic passes through a leaky bucket, which drains at a low rate, or at the highest rate
 /// that the links have carried without delay.
@@ -29,7 +29,9 @@ internal sealed class ReplicationLoad(TimeSpan interval)
         _entryBytes = Math.Max(_entryBytes, _bytesByFollower[to.Value]);
     }
 
-    /// <summary>Records a part of a snapshot or of the journal. Catching up takes all the bandwidth, so no rate is ever proven.</summary>
+    /// <summary>
+    /// Records catch-up traffic (snapshot or journal). It uses all available bandwidth, so it never raises the proven rate.
+    /// </summary>
     public void RecordCatchUp(int bytes) => _catchUpBacklog += bytes;
 
     /// <param name="isQuick">Whether the latest round trips to a majority were close to their best.</param>

@@ -2,7 +2,9 @@ using System.Text.Unicode;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>How often the autopilot has accepted a new disk of a member, and when last, by the clock of the leader.</summary>
+/// <summary>
+/// How many times the autopilot has replaced a member's disk, and the time of the last replacement on the leader's clock.
+/// </summary>
 internal readonly record struct DiskReplacements(uint Count, WallTime Last)
 {
     public const int Bytes = sizeof(uint) + sizeof(long);
@@ -20,18 +22,23 @@ internal readonly record struct DiskReplacements(uint Count, WallTime Last)
 internal sealed record Member(ServerId Id, string PeerAddress = "", string ClientAddress = "", ulong DiskId = 0)
 {
     /// <summary>
-    /// Stands for the disk id of a member that takes over from ZooKeeper, until a leader has appended the real one. Unlike with 0, its
+    /// A wildcard disk id for a member that takes over from ZooKeeper, until a leader appends the real id. Unlike with 0, the member's
     /// votes and acknowledgements count (docs/design/takeover.md#identity-after-a-takeover).
     /// </summary>
     public const ulong AnyDiskId = 0x414E_5942_4952_5448;
 
-    /// <summary>Its replaced disks. They are part of the membership, so that their limit outlasts leaders and restarts.</summary>
+    /// <summary>
+    /// The disk replacement history. It is stored in the membership so that the rate limit survives leader changes and restarts.
+    /// </summary>
     public DiskReplacements Replacements { get; init; }
 
     /// <summary>Returns whether the disk with a disk id counts as this member's.</summary>
     public bool Matches(ulong diskId) => DiskId == diskId || (DiskId == AnyDiskId && diskId != 0);
 
-    /// <summary>Returns whether a server is known to run with another disk than this member's. An empty disk has not taken over.</summary>
+    /// <summary>
+    /// Returns whether a server is known to use a different disk than this member's. A server that belongs to no cluster never matches
+    /// <see cref="AnyDiskId"/>.
+    /// </summary>
     public bool HasOtherDisk(in PeerIdentity server) =>
         server.DiskId != 0 && (server.Ensemble == 0 ? server.DiskId != DiskId : !Matches(server.DiskId));
 }
@@ -143,7 +150,10 @@ internal sealed class Membership : IEquatable<Membership>
     /// <summary>Returns the member with an id, or null.</summary>
     public Member? Find(ServerId id) => Find(_all, id);
 
-    /// <summary>Returns by how many the voters that count exceed a majority, in the weaker half; negative if they are none.</summary>
+    /// <summary>
+    /// Returns how many more voters satisfy the predicate than a majority needs; negative if they fall short. For a joint membership,
+    /// returns the lower result of the two halves.
+    /// </summary>
     public int SpareVoters(Predicate<Member> counts)
     {
         return IsJoint ? Math.Min(Spare(_voters), Spare(_outgoing)) : Spare(_voters);
@@ -158,9 +168,9 @@ internal sealed class Membership : IEquatable<Membership>
     }
 
     /// <summary>
-    /// Returns whether a single change can lead to another membership: no change is under way, there will be a voter, and no present voter
-    /// gets another disk id. A voter that lost its disk first loses its disk id, and gets the new one in a second change: otherwise it
-    /// could count for a majority with members that lack what it has forgotten.
+    /// Returns whether another membership can be reached in one change: neither is joint, a voter remains, and no current voter switches
+    /// disk ids. Replacing a disk takes two changes, which clear the old id and then set the new one. Otherwise the voter could form a
+    /// majority with members that also lack the entries it has lost.
     /// </summary>
     public bool MayBecome(Membership other)
     {
@@ -199,7 +209,7 @@ internal sealed class Membership : IEquatable<Membership>
         return new(Array.ConvertAll(_voters, Completed), Array.ConvertAll(_observers, Completed));
     }
 
-    /// <summary>Returns the membership with the time at which the disk of a member is replaced, if it has such a member.</summary>
+    /// <summary>Returns a copy with a member's last disk replacement time updated. An unknown id changes nothing.</summary>
     public Membership WithReplacementTime(ServerId id, WallTime time)
     {
         Invariant.Holds(!IsJoint);
@@ -214,7 +224,7 @@ internal sealed class Membership : IEquatable<Membership>
         return new(Array.ConvertAll(_voters, located), Array.ConvertAll(_observers, located));
     }
 
-    /// <summary>Returns the membership with which a joint membership ends.</summary>
+    /// <summary>Returns the final membership that follows this joint membership.</summary>
     public Membership LeaveJoint()
     {
         Invariant.Holds(IsJoint);

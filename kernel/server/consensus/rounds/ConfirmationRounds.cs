@@ -1,13 +1,22 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// The rounds of ReadIndex: the proof that this member still led after a read index was requested. Syncs and touch reports share the rounds
-/// (docs/design.md#confirmation-rounds).
+/// ReadIndex rounds, which prove that this member was still the leader after a read index was requested. Syncs and touch reports share the
+/// rounds (docs/design.md#confirmation-rounds).
 /// </summary>
 /// <remarks>
-/// The number of a round is the last read index that was requested before it began. Every frame to followers carries that number. A
-/// response covers all earlier rounds. Responses from another term are ignored, so a number means one round of one leader
-/// (simulation/docs/incidents.md#s-35-reused-request-number).
+/// A request may be confirmed only by a round that began after the request arrived. If it could join a round in flight:
+/// 1. Leader A begins a round. B responds, but the response is delayed.
+/// 2. B and C elect C, which commits a write and acknowledges it to a client.
+/// 3. A receives a sync, and then B's old response. It answers the sync, and the next read misses the write.
+/// A round is therefore numbered with the last request made before it began, and later requests get higher numbers. Appends and heartbeats
+/// carry the round number, and a response covers all earlier rounds. Responses from other terms are ignored, so a number identifies one
+/// round of one leader (simulation/docs/incidents.md#s-35-reused-request-number).
+/// <para>
+/// The read index must also cover every acknowledged write. So it is the commit index, not the applied index, and a new leader, whose
+/// commit index may lag behind its predecessor's, confirms nothing until it has applied its no-op entry.
+/// Planted bugs: EarlierRoundConfirms, ReadIndexFromApplied, ConfirmsBeforeNoOp.
+/// </para>
 /// </remarks>
 internal sealed class ConfirmationRounds(Settings settings, PeerTracker peers)
 {
@@ -34,7 +43,9 @@ internal sealed class ConfirmationRounds(Settings settings, PeerTracker peers)
     /// <summary>Lets the first frames of a new term cover all earlier requests.</summary>
     public void BeginTerm() => Current = Requested;
 
-    /// <summary>Begins the next round if the current one is complete, or takes long. So no request waits for two rounds.</summary>
+    /// <summary>
+    /// Begins the next round once the current one is complete or slow, so that no request waits for two full round trips.
+    /// </summary>
     public void BeginIfDue(Instant now)
     {
         if (Requested == Current)

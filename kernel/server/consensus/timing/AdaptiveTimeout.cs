@@ -2,10 +2,10 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>An election timeout that grows when messages or disks are slow.</summary>
 /// <remarks>
-/// With a fixed timeout an overloaded ensemble holds elections without end. Followers give up each leader before its heartbeats arrive, and
-/// each candidate before its votes are durable. The timeout therefore follows the longest delay of this window and the previous one, and is
-/// short again after a quiet time. One observation at most doubles the value, since a link that was cut briefly does not show that the
-/// ensemble is slow. Safety does not depend on the value: there are no leases.
+/// With a fixed timeout, an overloaded cluster holds endless elections: members time out before a leader's heartbeats arrive, or before a
+/// candidate's votes are durable. The timeout therefore tracks the longest delay in the current and previous windows, and shrinks after a
+/// quiet period. One observation at most doubles it, since a brief link outage does not mean that the cluster is slow. Safety does not
+/// depend on the value: there are no leases.
 /// </remarks>
 internal sealed partial class AdaptiveTimeout(Settings settings)
 {

@@ -1,9 +1,9 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The time at which this member gives up its leader and starts an election.</summary>
+/// <summary>Decides when this member gives up on its leader and starts an election.</summary>
 /// <remarks>
-/// The server has a deadline at least once per heartbeat interval, and reports when its host was late for it. Frames that others sent in
-/// that time are read before their silence counts.
+/// The server has a deadline at least once per heartbeat interval, and reports when its host misses one. After such a pause, queued frames
+/// are read before the timer can fire, so a local pause is not mistaken for a silent leader.
 /// </remarks>
 internal sealed partial class ElectionTimer(Settings settings, SeededRandom random, AdaptiveTimeout timeout, PauseMonitor pauses)
 {
@@ -42,7 +42,7 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
     /// <summary>Returns whether the time of the election has come, even if frames are still unread.</summary>
     public bool HasElapsed(Instant now) => now >= _electionAt;
 
-    /// <summary>Returns whether the leader was heard recently: within the time for which it continues without a majority.</summary>
+    /// <summary>Returns whether the leader's link is up, and the leader was heard from within its own check-quorum timeout.</summary>
     public bool HearsLeader(Instant now)
     {
         var longestSilence = _leadersTimeout > settings.ElectionTimeout ? _leadersTimeout : settings.ElectionTimeout;

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Measures for how much of its time this process is paused.</summary>
+/// <summary>Measures the fraction of time for which this process is paused.</summary>
 /// <remarks>
 /// Time is divided into windows. A window is late if the process was paused for a third of it. After three late windows in a row a leader
 /// transfers leadership; a single pause, however long, is no reason. After one late window the member already reports itself as unreliable,

@@ -2,10 +2,10 @@ namespace Quorate.Kernel.Consensus;
 
 internal sealed partial class StallDetector
 {
-    /// <summary>Checks that the disk is timed exactly while entries wait for it.</summary>
+    /// <summary>Checks that the flush timer runs if and only if there are unflushed entries.</summary>
     public void CheckFlushWait(bool hasUnflushed, Instant now) => Invariant.Holds(hasUnflushed == (_unflushedSince <= now));
 
-    /// <summary>Checks that a leader's next commit is timed exactly while entries wait for it.</summary>
+    /// <summary>Checks that a leader's commit timer runs if and only if there are uncommitted entries.</summary>
     public void CheckCommitWait(bool hasUncommitted, Instant now)
     {
         Invariant.Holds(hasUncommitted == (_uncommittedSince <= now));

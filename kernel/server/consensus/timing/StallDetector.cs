@@ -11,7 +11,7 @@ internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout t
     public static readonly TimeSpan SlowDiskTimeout = TimeSpan.FromSeconds(10);
 
     private Instant _uncommittedSince = Instant.Never;
-    private Instant _commitAwaitedSince = Instant.Never;   // the start of the wait that a commit in the present batch has ended
+    private Instant _commitAwaitedSince = Instant.Never;   // when the wait for this batch's commit began
     private Instant _unflushedSince = Instant.Never;
     private Instant _disksStalledAt;                       // the last time at which every majority had a member that waited for its disk
 
@@ -80,11 +80,13 @@ internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout t
 
     private static Instant StartOfWait(Instant since, Instant now) => since == Instant.Never ? now : since;
 
-    /// <summary>Returns whether the next commit lacks a follower that has received entries, and has not flushed them.</summary>
+    /// <summary>Returns whether a follower is holding up the next commit because it has received entries but not flushed them.</summary>
     private static bool WaitsForDisk(Progress progress, LogIndex committed) =>
         progress.Match <= committed && progress.Match < progress.Received;
 
-    /// <summary>Returns when a wait is too long. It counts anew after a stall, since the disks do not all resume at once.</summary>
+    /// <summary>
+    /// Returns when a wait times out. The timeout restarts after a shared disk stall, since disks resume at different times.
+    /// </summary>
     private Instant DeadlineOfWait(Instant since, TimeSpan stallTimeout) => Instant.Later(since, _disksStalledAt) + stallTimeout;
 
     /// <summary>Returns whether a voter might flush the entries of another leader.</summary>

@@ -8,7 +8,7 @@ internal sealed class AcknowledgedEntries
     /// <summary>The last committed entry that the member is known to have flushed, in this term or an earlier one.</summary>
     public AcknowledgedEntry LastCommitted { get; private set; }
 
-    /// <summary>Whether the member's log ended before <see cref="LastCommitted"/> when its link began, and still does.</summary>
+    /// <summary>Whether the member's log ended before <see cref="LastCommitted"/> when it connected, and has not caught up since.</summary>
     public bool IsDiskOutdated { get; private set; }
 
     /// <summary>Records the end of the member's log at the start of a link.</summary>

@@ -10,7 +10,7 @@ internal sealed partial class Inflights(Settings settings, Limits limits)
     /// <param name="Last">Its last entry.</param>
     /// <param name="Bytes">The size of its entries.</param>
     /// <param name="SentAt">When it was sent.</param>
-    /// <param name="Load">The bytes in transit at that time, with its own.</param>
+    /// <param name="Load">The bytes in transit when it was sent, including this append.</param>
     private readonly record struct Append(LogIndex Last, int Bytes, Instant SentAt, long Load);
 
     private readonly long _bytesMax = Math.Min(limits.InflightBytes, limits.LogRingBytes / 2);
@@ -28,8 +28,8 @@ internal sealed partial class Inflights(Settings settings, Limits limits)
     public bool IsFull => IsAtLimit || _bytesInTransit >= Window.Bytes;
 
     /// <summary>
-    /// Whether a fixed bound is reached. The bound in bytes is at most half of the follower's memory for entries that it must not drop yet,
-    /// if the follower has as much as this member.
+    /// Whether the fixed frame or byte limit is reached. The byte limit is at most half of the follower's log ring, which is assumed to be
+    /// as large as this member's.
     /// </summary>
     private bool IsAtLimit => Count == _appends.Length || _bytes >= _bytesMax;
 

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The round trips to another voter, compared with their own best (docs/design/consensus.md#degraded-links).</summary>
+/// <summary>Tracks the round-trip time to another voter against the link's best (docs/design/consensus.md#degraded-links).</summary>
 /// <remarks>
 /// TCP turns packet loss into long delays of a few frames, which a median would miss. So each window is judged by its mean, and several
 /// windows must agree. The history survives reconnects, so that a sick member does not look healthy after a restart.
@@ -14,7 +14,9 @@ internal sealed partial class LinkQuality
 
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The best round trip expires after two of these periods, so that a longer route eventually counts as distance.</summary>
+    /// <summary>
+    /// The best round trip expires after two of these periods, so that a permanently longer route becomes the new baseline.
+    /// </summary>
     private static readonly TimeSpan BaselinePeriod = TimeSpan.FromHours(12);
 
     private TimeSpan _best = LinkProbe.Unknown, _previousBest = LinkProbe.Unknown, _mean = LinkProbe.Unknown;
@@ -108,7 +110,7 @@ internal sealed partial class LinkQuality
         var networkTime = window.QuietTotal - ownLateness - window.PeerLateness;
         var isNetworkSlow = window.QuietSamples > 0 && IsMuchSlower(new(networkTime.Ticks / window.QuietSamples), Best);
 
-        // A delay that has another explanation neither degrades a link nor shows that it has recovered.
+        // A delay caused by host pauses or the members' own traffic neither degrades a link nor shows that it has recovered.
         var isInconclusive = isSlow && !isNetworkSlow;
         if (isInconclusive && _ownCondition == LinkCondition.Degraded)
             return;

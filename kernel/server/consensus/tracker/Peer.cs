@@ -17,7 +17,7 @@ internal sealed class Peer(Member member, Settings settings, Limits limits)
     /// <summary>The newest confirmation round to which the peer has responded in this term.</summary>
     public ulong Round { get; set; }
 
-    /// <summary>Whether the server on the present link has responded from another disk than the member's.</summary>
+    /// <summary>Whether the connected server has responded with a different disk id than the membership lists.</summary>
     public bool HasOtherDisk { get; set; }
 
     /// <summary>The index at which the peer's log contradicts this leader's; 0 if it does not.</summary>
@@ -42,7 +42,7 @@ internal sealed class Peer(Member member, Settings settings, Limits limits)
     /// <summary><see cref="Progress.Match"/> if the peer counts towards a quorum; otherwise 0.</summary>
     public LogIndex CountedMatch => Counts ? Progress.Match : LogIndex.Zero;
 
-    /// <summary>Forgets what was true only in an earlier term of this leader, whose log ends at <paramref name="last"/>.</summary>
+    /// <summary>Resets the per-term state. <paramref name="last"/> is the end of the leader's log.</summary>
     public void BeginTerm(LogIndex last, Instant now)
     {
         HeardAt = now;

@@ -75,8 +75,8 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
     }
 
     /// <summary>
-    /// Returns the sender of a frame if its votes and acknowledgements count. A sender that is no peer, or has another disk id than the
-    /// membership says, is reported once for each link.
+    /// Returns the peer that sent a frame. Returns null, with one warning per link, if the sender is unknown or its disk id differs from
+    /// the membership's.
     /// </summary>
     public Peer? CheckSender(ServerId from, in PeerMessage message)
     {

@@ -1,9 +1,9 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>What a leader knows about a follower as its possible successor.</summary>
+/// <summary>The state that a leader uses to evaluate a follower as its successor.</summary>
 internal sealed class PlacementState
 {
-    /// <summary>The stabilization time doubles with each handover, at most this often.</summary>
+    /// <summary>The maximum number of times that handovers double the stabilization time.</summary>
     private const int DoublingsMax = 7;
 
     private ResponseFlags _flags;
@@ -31,7 +31,9 @@ internal sealed class PlacementState
         Priority = response.Priority;
     }
 
-    /// <summary>Begins the stabilization time of a healthy follower unless it has begun, and cancels that of any other.</summary>
+    /// <summary>
+    /// Starts the stabilization timer if the follower is healthy and it is not running; cancels it if the follower is unhealthy.
+    /// </summary>
     public void UpdateStabilization(bool isHealthy, TimeSpan shortest, Instant now)
     {
         if (now - _lastHandoverAt > (2 << DoublingsMax) * shortest)

@@ -14,7 +14,7 @@ internal sealed partial class ReplicationWindow(Settings settings, Limits limits
     private readonly TimeSpan _queueDelay = 2 * settings.HeartbeatInterval;
 
     private readonly TimeSpan _halfLife = 10 * settings.HeartbeatInterval;
-    private TimeSpan _baseDelay = TimeSpan.MaxValue;   // of a frame that waits in no queue
+    private TimeSpan _baseDelay = TimeSpan.MaxValue;   // a frame's round trip without queueing
     private Instant _measuredAt;
 
     /// <summary>The size of the window in bytes.</summary>
@@ -29,12 +29,12 @@ internal sealed partial class ReplicationWindow(Settings settings, Limits limits
     private long InitialBytes => InitialFloors * _floor;
 
     /// <summary>Adjusts the size to a frame that the follower has received.</summary>
-    /// <param name="load">The bytes that were in transit when the frame was sent, with its own. All of them have arrived.</param>
+    /// <param name="load">The bytes in transit when the frame was sent, including the frame itself. All of them have arrived.</param>
     /// <param name="delay">The time from sending the frame until the follower's response.</param>
     /// <param name="now">The time of the response.</param>
     public void Measure(long load, TimeSpan delay, Instant now)
     {
-        // Only a small load may raise the base. A base that followed the queue would let it grow without bound.
+        // Only a lightly loaded sample may raise the base delay. If it included queueing delay, the queue could grow without bound.
         var isLoadSmall = load <= 2 * _floor;
         if (isLoadSmall || delay < _baseDelay)
             _baseDelay = delay;
@@ -48,7 +48,7 @@ internal sealed partial class ReplicationWindow(Settings settings, Limits limits
         _measuredAt = now;
     }
 
-    /// <summary>Shrinks a window that no recent load has confirmed, because the link may have become narrower since.</summary>
+    /// <summary>Shrinks a window that has not been fully used recently, because the link's bandwidth may have dropped.</summary>
     public void Decay(Instant now)
     {
         while (Bytes > InitialBytes && now >= _measuredAt + _halfLife)

@@ -5,7 +5,7 @@ internal sealed class SyncState
 {
     private (LogIndex Committed, Instant At) _target = (LogIndex.Max, default);
 
-    /// <summary>The latest time whose committed entries the follower is known to have; never until it has caught up.</summary>
+    /// <summary>The follower is known to hold every entry committed up to this time; never until it has caught up.</summary>
     private Instant _syncedAt = Instant.Never;
 
     /// <summary>Whether the follower has needed a snapshot.</summary>

@@ -29,10 +29,10 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         HostReport = _hostReport,
     };
 
-    /// <summary>Keeps what the host says about its machine.</summary>
+    /// <summary>Stores the host's description of its machine, unless it is too large.</summary>
     public void DescribeHost(ReadOnlySpan<byte> report) => _hostReport = report.Length <= HostReportBytesMax ? report.ToArray() : [];
 
-    /// <summary>Forgets what a server has said. After a restart it may run another release.</summary>
+    /// <summary>Discards a server's last response, since the server may have restarted with another release.</summary>
     public void LinkChanged(ServerId peer) => _responses[peer.Value] = null;
 
     /// <summary>Asks the connected members for their state.</summary>
@@ -152,8 +152,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             member is { State.Mode: "leader" or "follower" or "standalone", HasOtherDisk: false, IsBehind: false });
         if (_raft.Membership.SpareVoters(voter => working.Exists(member => member.Member.Id == voter.Id)) < 0)
             return null;
-        // Of two voters without a link only one counts: they are no majority together once the leader has failed. Those that lack the
-        // fewest links come first, so that one badly connected voter does not exclude all others.
+        // Count only one of two voters that have no link to each other, since they cannot form a majority together after the leader fails.
+        // Take the best-connected voters first, so that one badly connected voter does not exclude all others.
         var linked = new List<ServerId>();
         for (var lacking = 0; lacking < members.Count; lacking++)
             foreach (var member in working)

@@ -20,7 +20,7 @@ internal sealed class FormatUpgrade(Raft raft, HardState hardState, ITrace trace
         reporter.Ask(effects);   // any frame tells the others, but an idle member may send none
     }
 
-    /// <summary>Changes to the version of a frame of this ensemble, if that is newer. Call it before the frame is processed.</summary>
+    /// <summary>Adopts the format version of a frame from this cluster, if it is newer. Call this before processing the frame.</summary>
     public void Follow(ServerId from, in PeerIdentity sender, Effects effects)
     {
         if (sender.Format <= raft.Identity.Format || !lifecycle.IsInEnsemble)

@@ -53,7 +53,7 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
             if (_raft.Applied < LastToApply || context.Front.Pipeline.ReadyReads > 0 || context.Front.Pipeline.AnyReadWaits)
                 return;
             _hasLastSnapshot = true;
-            // After a start from a snapshot, a joiner could not tell that it has not been removed.
+            // A joiner takes no final snapshot: after restarting from one, it could not rule out that it had been added and removed.
             if (lifecycle.Standing is Standing.Member)
                 checkpointer.RequestLast();
             context.Front.CloseAll(effects);

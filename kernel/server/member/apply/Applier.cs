@@ -93,7 +93,7 @@ internal sealed class Applier(
     }
 
     /// <summary>Applies an entry of the journal during recovery. No client waits for its result, but the audit log may lack it.</summary>
-    /// <returns>False if the entry rejects the imported state. The running member then finds that again.</returns>
+    /// <returns>False if the entry rejects the imported state. It stays unapplied, and is handled after recovery.</returns>
     public bool TryApplyRecovered(in Entry entry, ulong diskId)
     {
         var command = CommandCodec.Read(entry.Body);

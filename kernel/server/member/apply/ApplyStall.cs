@@ -11,13 +11,13 @@ internal sealed class ApplyStall(ServerContext context)
     private readonly Raft _raft = context.Raft;
     private LogIndex _applied;
 
-    /// <summary>Since when committed entries have waited for a snapshot that makes no progress; never if none waits.</summary>
+    /// <summary>When committed entries began waiting for a stalled snapshot; never if none is waiting.</summary>
     public Instant Since { get; private set; } = Instant.Never;
 
-    /// <summary>Records that the disk has completed a request for the snapshot. A snapshot that works is no stall.</summary>
+    /// <summary>Records a completed snapshot disk request. A snapshot that makes progress does not count as a stall.</summary>
     public void SnapshotAdvanced() => Since = Instant.Never;
 
-    /// <summary>Updates the stall after the member has applied what it could, and tells consensus of a long stall.</summary>
+    /// <summary>Updates the stall timer after an apply pass, and notifies consensus of a long stall.</summary>
     public void Update()
     {
         if (_raft.Applied != _applied)

@@ -8,8 +8,8 @@ namespace Quorate.Kernel.Members;
 /// memory, a disk or this code is faulty, and two members cannot tell which.
 /// </summary>
 /// <remarks>
-/// Members compare the digests of their states at the same index. States that are equal at an index were equal at all earlier ones. Without
-/// a majority that has one state no member stops. The alarm is raised again until enough members have been compared.
+/// Members compare their state digests at the same index. Equal states at one index imply equal states at all earlier ones. No member stops
+/// until a majority agrees on one state. The mismatch is reported repeatedly until then.
 /// </remarks>
 internal sealed class Divergence
 {
@@ -54,7 +54,7 @@ internal sealed class Divergence
     private bool HasLeadersStateAt(ServerId member, LogIndex index) =>
         _firstDifferent[member.Value] == LogIndex.Zero && _lastEqual[member.Value] >= index;
 
-    /// <summary>Counts the voters that have reported the same state as a member did last, after the same entry.</summary>
+    /// <summary>Counts the voters that have reported the same index and digest as a member's latest mismatch.</summary>
     private int CountEqualTo(ServerId member, Membership membership)
     {
         var (_, index, digest) = _differing.FindLast(report => report.Member == member);

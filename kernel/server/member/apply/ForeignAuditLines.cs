@@ -4,8 +4,8 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The lines that the audit logs of other members must have. Only the member that proposed a write has its line. If that member is lost,
-/// the leader logs which lines are due.
+/// Tracks the writes that other members' audit logs should contain. Only the proposing member audits a write, so if that member disappears,
+/// the leader logs the zxid range that its audit log should cover.
 /// </summary>
 internal sealed class ForeignAuditLines(ServerId self, Raft raft, LinkTable links, ITrace trace)
 {
@@ -31,7 +31,7 @@ internal sealed class ForeignAuditLines(ServerId self, Raft raft, LinkTable link
         due.Last = outcome.Zxid;
     }
 
-    /// <summary>Logs the lines of the members that are absent, if this member leads.</summary>
+    /// <summary>Leader only: logs the count and zxid range of the audit records expected from each absent member.</summary>
     public void ReportAbsentMembers()
     {
         if (_members.Count == 0 || !raft.IsEstablishedLeader)

@@ -7,8 +7,8 @@ namespace Quorate.Kernel.Members;
 /// (docs/design/consensus.md#leaders-that-cannot-apply).
 /// </summary>
 /// <remarks>
-/// A transfer that fails costs the leader, and with it all pongs. So the leader first asks the voters for a <see cref="DiskProbe"/>. It
-/// asks in two rounds, two election timeouts apart, because disks that have stalled together do not all resume at once.
+/// A failed transfer can leave the cluster leaderless, which stops all pongs. So the leader first asks the voters for a
+/// <see cref="DiskProbe"/>. It asks twice, two election timeouts apart, because disks that stalled together may resume at different times.
 /// </remarks>
 internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable links, InputClock clock, ApplyStall stall)
 {

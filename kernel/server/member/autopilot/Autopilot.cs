@@ -2,11 +2,13 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The leader's own changes of the membership: for lost disks, and by a file of members (docs/design/autopilot.md).</summary>
+/// <summary>
+/// Automatic membership changes by the leader, to replace lost disks and follow the members file (docs/design/autopilot.md).
+/// </summary>
 /// <remarks>
-/// The leader surveys all servers regularly, and plans a change from their responses. A joint membership cannot be undone. So it first
-/// appends a barrier, an entry without effect, and begins another survey. The change begins when the same plan follows from those servers
-/// alone that have responded again and have flushed the barrier.
+/// The leader surveys all servers periodically, and plans a change from their responses. A joint membership cannot be undone, so the leader
+/// first appends a barrier (an entry with no effect) and surveys again. It begins the change only if it arrives at the same plan when
+/// counting just the servers that have responded again and flushed the barrier.
 /// </remarks>
 internal sealed class Autopilot(
     ServerContext context, Lifecycle lifecycle, MemberSurvey survey, Newcomers newcomers, Reconfigurer reconfigurer, Contacts contacts)
@@ -26,12 +28,15 @@ internal sealed class Autopilot(
     /// <summary>Whether a change waits for its confirmation.</summary>
     public bool HasPlan => _planned is not null;
 
-    /// <summary>The members that the majority wants at other addresses. The autopilot only reports that.</summary>
+    /// <summary>The members whose addresses differ in the majority's members file. The autopilot only warns about them.</summary>
     public IReadOnlyList<Member> Moved { get; private set; } = [];
 
     private bool IsActive => context.Settings.Autopilot && _raft.IsEstablishedLeader && lifecycle.IsServing;
 
-    /// <summary>Whether the next change may follow at once. It should: a future voter serves clients before it has its vote.</summary>
+    /// <summary>
+    /// Whether a change has just completed. The next one is planned immediately, because a future voter already serves clients while it
+    /// waits for its promotion.
+    /// </summary>
     private bool HasCompletedChange => _hasBegunChange && reconfigurer.IsIdle;
 
     /// <summary>Continues the survey and the change. Call it once in each batch.</summary>

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 /// <param name="Replaced">The member whose new disk it accepts; default if it changes members or roles.</param>
 internal sealed record PlannedChange(Membership Next, ServerId Replaced = default);
 
-/// <summary>The conditions under which the autopilot accepts a new disk, and changes members and roles. They change nothing.</summary>
+/// <summary>The rules that decide when the autopilot may replace a disk, or change members and roles. They have no side effects.</summary>
 internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock clock, MemberSurvey survey, Newcomers newcomers)
 {
     private Membership Present => raft.Membership;
@@ -30,12 +30,12 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
         return member.Replacements.Count > 0 && passed < settings.ReplacementInterval.TotalMilliseconds;
     }
 
-    /// <summary>Returns whether a member says that it has a link with the accepted disk of another.</summary>
+    /// <summary>Returns whether any member reports a link to the given member that may still be using its registered disk.</summary>
     public bool IsHeardByAny(Member member) => Present.Members.Exists(other => survey.ResponseOf(other)?.IsLinkedWith(member.Id) == true);
 
     private PlannedChange? PlanReplacement(Membership wanted, Predicate<Member> works)
     {
-        // An empty server without a line cannot start, so an unwanted member may never get its disk id.
+        // Ignore members missing from the members file: an empty server cannot start without its line, so they may never get a disk id.
         var awaitsDiskId = Present.Members.Exists(member => member.DiskId == 0 && wanted.Find(member.Id) is not null);
         if (awaitsDiskId || Present.Members.Find(IsReplaceable) is not { } lost)
             return null;
@@ -52,7 +52,10 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
         return hasLostDisk && !IsRateLimited(member);
     }
 
-    /// <summary>Adds servers as observers. The folder of a voter must name it, because its line may leave the file at any time.</summary>
+    /// <summary>
+    /// Adds servers as observers first. A server must be listed in its own data directory before it votes, because its line may be removed
+    /// from the members file at any time.
+    /// </summary>
     private PlannedChange? PlanAddition(Membership wanted, Predicate<Member> works)
     {
         var joining = new List<ServerSpec>();
@@ -82,7 +85,7 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
     /// <summary>Demotes and removes members in one change, which leaves exactly the wanted voters.</summary>
     private PlannedChange? PlanReduction(Membership wanted, Predicate<Member> works)
     {
-        // Successors join and get their votes first, so that the voters are never fewer than in both lists.
+        // Add and promote replacements first, so that the voter count never drops below both the old and the desired count.
         var difference = new MembershipDifference(Present, wanted);
         var awaitsSuccessors = difference.Joining.Count > 0 || difference.Promoted.Count > 0;
         var demoted = difference.Demoted.ConvertAll(static member => new ServerSpec(member, IsObserver: true));
@@ -90,7 +93,7 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
         if (awaitsSuccessors || demoted.Count + leaving.Count == 0 || Reconfiguration.Apply(Present, demoted, leaving) is not { } next)
             return null;
 
-        // Remaining voters that still have the former list would add the others again.
+        // A majority of the remaining voters must have the new members file, or they would add the removed members back.
         var isLasting = next.SpareVoters(voter => survey.Wants(voter, wanted)) >= 0;
         var keepsLeader = next.IsVoter(settings.Id) || next.Voters.Exists(voter => CanBeElected(voter, next, works));
         return isLasting && keepsLeader && HasBothMajorities(next, works) ? new(next) : null;

@@ -4,14 +4,14 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>A server's response to a survey.</summary>
 /// <param name="DiskId">Its disk id.</param>
-/// <param name="Links">The ids of the members with which it is linked, without those that it knows to run with another disk.</param>
+/// <param name="Links">The ids of its connected members, excluding those known to use a different disk.</param>
 /// <param name="Wanted">The members in its file, without disk ids; empty if it has no usable file.</param>
 internal sealed record SurveyResponse(ulong DiskId, byte[] Links, Membership Wanted)
 {
     public bool IsLinkedWith(ServerId member) => Links.AsSpan().Contains(member.Value);
 }
 
-/// <summary>The survey by which the autopilot of a leader learns the links of all servers, and the members that they want.</summary>
+/// <summary>The leader's poll of all servers for their links and their desired members, on which the autopilot bases its plans.</summary>
 /// <remarks>
 /// A query is the number of the survey (8 bytes). A response repeats it, so that no late response counts. Then come the number of links
 /// (1 byte), their ids, and the wanted membership.
@@ -26,7 +26,7 @@ internal sealed class MemberSurvey(Settings settings, Raft raft, LinkTable links
     /// <summary>The members in the file of this server; empty if it has no usable file.</summary>
     public Membership Wanted { get; private set; } = Membership.Empty;
 
-    /// <summary>Takes the encoded members of the file. Other bytes mean that there is no usable file.</summary>
+    /// <summary>Sets the desired members from the encoded members file. Undecodable bytes mean that there is no usable file.</summary>
     public void FileRead(ReadOnlySpan<byte> members)
     {
         Wanted = Membership.TryDecode(members, out var wanted) ? wanted : Membership.Empty;
@@ -47,7 +47,7 @@ internal sealed class MemberSurvey(Settings settings, Raft raft, LinkTable links
 
     public void Respond(ServerId to, in PeerMessage query, Effects effects)
     {
-        // Each leader has its own numbers, so the response must be of the term of the query.
+        // Survey numbers are unique only per leader, so respond only in the query's term.
         if (query.Body.Length != NumberBytes || query.Term != raft.Term)
             return;
         var linked = OwnResponse().Links;

@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>What the autopilot knows of the servers that it may accept: whether they are at their addresses, empty, and stable.</summary>
+/// <summary>Tracks whether the servers that the autopilot may accept are reachable at their addresses, empty, and stable.</summary>
 internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap bootstrap)
 {
     /// <summary>An empty server sends a hello in each election timeout. It is not stable if this many timeouts pass in silence.</summary>
@@ -14,7 +14,7 @@ internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap b
     private readonly EmptyPeriod[] _periods = new EmptyPeriod[byte.MaxValue + 1];
     private readonly bool[] _isAtAddress = new bool[byte.MaxValue + 1];
 
-    /// <summary>Takes the ids of the linked servers that the host has reached at their addresses.</summary>
+    /// <summary>Records which connected servers the host has also reached at their configured addresses.</summary>
     public void Reached(ReadOnlySpan<byte> ids)
     {
         Array.Clear(_isAtAddress);
@@ -22,14 +22,14 @@ internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap b
             _isAtAddress[id] = true;
     }
 
-    /// <summary>Forgets a server. The next link may lead to another one.</summary>
+    /// <summary>Forgets a server, since the next connection with its id may come from a different one.</summary>
     public void LinkChanged(ServerId id)
     {
         _isAtAddress[id.Value] = false;
         Restart(id);
     }
 
-    /// <summary>Lets the time for which a server must be stable begin again.</summary>
+    /// <summary>Restarts a server's stability period.</summary>
     public void Restart(ServerId id) => _periods[id.Value] = default;
 
     /// <summary>Records the sender of a frame.</summary>

@@ -18,12 +18,12 @@ internal sealed partial class ContainerCleaner(Settings settings, Limits limits,
     /// <summary>The number of deletions that may wait in the log while clients create nothing.</summary>
     public const int Window = 256;
 
-    /// <summary>The number of emptied znodes from which they are visited before the next round, however much room there is.</summary>
+    /// <summary>The number of emptied znodes that triggers a visit before the next round, regardless of free capacity.</summary>
     public const int EmptiedMax = 10_000;
 
     /// <summary>
-    /// Emptied znodes are visited early once they take this fraction (1/n) of the free room. Rounds come more often while less than this
-    /// fraction of the whole room is free.
+    /// Emptied znodes are visited early once they use 1/n of the tree's free capacity. Rounds also run more often while less than 1/n of
+    /// the total capacity is free.
     /// </summary>
     private const int RoomParts = 8;
 
@@ -111,7 +111,7 @@ internal sealed partial class ContainerCleaner(Settings settings, Limits limits,
         _unapplied++;
     }
 
-    /// <summary>Learns from an entry that this leader has applied.</summary>
+    /// <summary>Updates the deletion candidates and counters after this leader has applied an entry.</summary>
     public void Applied(CommandKind kind, ErrorCode error, Changes changes)
     {
         if (kind == CommandKind.DeleteUnused)
@@ -121,7 +121,7 @@ internal sealed partial class ContainerCleaner(Settings settings, Limits limits,
         _credit = Math.Min(_credit, _toVisit.Count);
     }
 
-    /// <summary>Lets an emptied parent take the place of its child, so that a nested path needs no round for each level.</summary>
+    /// <summary>Queues the parent that a deletion has emptied, so that nested containers do not need one round per level.</summary>
     private void DeletionApplied(Changes changes)
     {
         _unapplied--;

@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Checks of entries that other members send or that a journal holds, before anything of them is used.</summary>
+/// <summary>Validates entries from other members or from the journal before they are used.</summary>
 internal static class EntryChecks
 {
     /// <summary>Returns whether this version can apply all entries of a message.</summary>
@@ -32,7 +32,10 @@ internal static class EntryChecks
         InvalidContentException.ThrowUnless(entry.Term >= previousTerm, "its term is older than the previous entry's");
     }
 
-    /// <summary>Returns false for a transaction of ZooKeeper whose zxid belongs to another position. Zxids would then go back.</summary>
+    /// <summary>
+    /// Returns false for an imported ZooKeeper transaction whose zxid does not match its log position. Applying it could move the zxid
+    /// backward.
+    /// </summary>
     private static bool IsInPlace(LogIndex index, Term term, ReadOnlySpan<byte> body)
     {
         var command = CommandCodec.Read(body);

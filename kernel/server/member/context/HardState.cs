@@ -25,7 +25,7 @@ internal enum HardStateChange : byte
     Format,
     /// <summary>Nothing new. The write shows that the disk works.</summary>
     Probe,
-    /// <summary>The mark of a disk that went back to an older copy.</summary>
+    /// <summary>The flag that marks the disk as rolled back to an older copy.</summary>
     Outdated,
 }
 
@@ -43,7 +43,7 @@ internal sealed class HardState
     /// <summary>The newest state, durable or not.</summary>
     public SuperblockState State => _superblock.State;
 
-    /// <summary>The format version without an upgrade that is still being written.</summary>
+    /// <summary>The durable format version, ignoring an upgrade that is still being written.</summary>
     public uint DurableFormat => IsDurable(HardStateChange.Format) ? State.Format : _formerFormat;
 
     /// <summary>Whether everything written is durable.</summary>
@@ -55,7 +55,7 @@ internal sealed class HardState
     /// <summary>Opens the superblock that recovery has found; null for an empty disk.</summary>
     public void Open(DiskTickets tickets, SuperblockImage? found) => _superblock = new(tickets, found);
 
-    /// <summary>Keeps a state until the next write for a term. A single member starts a term at once, and one write holds both.</summary>
+    /// <summary>Defers writing a state until the next term write. A sole voter starts a term immediately, so this saves a write.</summary>
     public void DeferUntilTerm(SuperblockState state) => _unwritten = state;
 
     /// <summary>Writes a state that holds a change.</summary>
@@ -88,13 +88,13 @@ internal sealed class HardState
     /// <summary>Returns whether the last write for a change is durable. A change that was never written counts as durable.</summary>
     public bool IsDurable(HardStateChange change) => _superblock.DurableGeneration >= _written[(int)change];
 
-    /// <summary>Ends a durable change. The caller now processes its consequences.</summary>
+    /// <summary>Marks a durable change as handled, so that <see cref="IsWritten"/> returns false.</summary>
     public void Finish(HardStateChange change) => _written[(int)change] = 0;
 
-    /// <summary>Processes a completion of the disk.</summary>
+    /// <summary>Processes a disk completion.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects) => _superblock.Completed(ticket, outcome, effects);
 
-    /// <summary>Writes a term and a vote, together with a state that waits for them.</summary>
+    /// <summary>Writes the term and vote, along with any state deferred by <see cref="DeferUntilTerm"/>.</summary>
     /// <param name="term">The term.</param>
     /// <param name="votedFor">The vote in that term.</param>
     /// <param name="endsRepair">Whether the write also removes the repair target.</param>
@@ -109,7 +109,7 @@ internal sealed class HardState
         Write(HardStateChange.Term, state with { Term = term, VotedFor = votedFor }, effects);
     }
 
-    /// <summary>Marks the disk as an older copy, unless it has that mark.</summary>
+    /// <summary>Marks the disk as rolled back to an older copy, unless it is already marked.</summary>
     public void MarkOutdated(Effects effects)
     {
         if (!State.IsOutdated)
@@ -117,12 +117,11 @@ internal sealed class HardState
     }
 
     /// <summary>
-    /// Returns the membership that a state has for this ensemble. If it has none, as in an initial state, returns the membership of the
-    /// superblock.
+    /// Returns the state machine's membership for this cluster. If it has none, as after a restore or import, returns the superblock's.
     /// </summary>
     public byte[] MembershipOf(Machine machine) => MembershipOf(machine, State);
 
-    /// <summary>Returns the membership that a state has for the ensemble of a superblock, or else the superblock's own.</summary>
+    /// <summary>Returns the state machine's membership for the given superblock's cluster, or else the superblock's membership.</summary>
     public static byte[] MembershipOf(Machine machine, SuperblockState state) =>
         machine.MembershipIn(state.Ensemble) is { IsEmpty: false } membership ? membership.ToArray() : state.Membership;
 }

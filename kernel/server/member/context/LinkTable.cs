@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The links to other servers: which are established, who is at their other ends, and how a frame is sent.</summary>
+/// <summary>Tracks which peer links are up and the identity of each peer, and sends frames.</summary>
 internal sealed class LinkTable(Raft raft)
 {
     private readonly bool[] _isUp = new bool[byte.MaxValue + 1];

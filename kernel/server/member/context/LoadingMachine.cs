@@ -18,7 +18,7 @@ internal sealed class LoadingMachine(ulong hashKey) : ISnapshotContent
     public void Discard() => _machine = null;
 
     /// <summary>Completes a machine that has loaded all records of a snapshot. Returns whether it has the digest of the trailer.</summary>
-    /// <exception cref="InvalidContentException">The records are no valid state.</exception>
+    /// <exception cref="InvalidContentException">The records do not form a valid state.</exception>
     public static bool TryFinish(Machine machine, in LogPosition position, ReadOnlySpan<byte> trailer)
     {
         machine.FinishLoad();

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>
 /// What the parts of a server share: its settings, the time of the current input, consensus, the replicated state, and the open files.
 /// </summary>
-/// <remarks>The files, the front and the incarnation exist only after recovery has ended.</remarks>
+/// <remarks>The files, the front end and the incarnation are available only after recovery.</remarks>
 internal sealed class ServerContext
 {
     /// <param name="settings">The validated settings.</param>
@@ -78,7 +78,7 @@ internal sealed class ServerContext
     /// <summary>Deletes empty containers and expired TTL znodes while this member leads.</summary>
     public ContainerCleaner ContainerCleaner { get; private set; } = null!;
 
-    /// <summary>Creates the recovery of the data folder, and shares the files that it finds set aside.</summary>
+    /// <summary>Creates the data directory recovery, and exposes its set-aside files as <see cref="SetAside"/>.</summary>
     public Recovery CreateRecovery(IRecoverySink sink)
     {
         var recovery = new Recovery(Tickets, sink, Settings.NewestFormat);
@@ -99,14 +99,14 @@ internal sealed class ServerContext
     /// <summary>Replaces the replicated state by an empty state.</summary>
     public void DiscardMachine() => ReplaceMachine(new(Random.Next()));
 
-    /// <summary>Replaces the replicated state. An open front still refers to the former state, and must be opened again.</summary>
+    /// <summary>Replaces the replicated state. The front end still refers to the previous state, and must be reopened.</summary>
     public void ReplaceMachine(Machine machine)
     {
         machine.Tree.FirstSequenceNumber = Limits.FirstSequenceNumber;
         Machine = machine;
     }
 
-    /// <summary>Creates the front for the present state of the machine. It has no client connections yet, and knows no leader.</summary>
+    /// <summary>Creates a front end for the current state machine, with no client connections and no known leader.</summary>
     public void OpenFront(Incarnation incarnation, IProposer proposer)
     {
         Incarnation = incarnation;

@@ -3,8 +3,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Client connections of a member without a leader. An election ends soon, so the connections stay open and wait. A member that stays
-/// without a leader closes them, because many clients try another address only then. If read-only mode is enabled, it serves reads to
+/// Manages client connections while there is no leader. Elections are usually short, so connections stay open at first. If the outage
+/// persists they are closed, because many clients try another address only then. In read-only mode, the member keeps serving reads to
 /// clients that accept a read-only server.
 /// </summary>
 internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle lifecycle)

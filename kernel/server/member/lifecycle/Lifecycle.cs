@@ -47,7 +47,7 @@ internal sealed class Lifecycle(ServerContext context)
 
     public bool IsStoppingOrStopped => State is ServerState.Stopping or ServerState.Stopped;
 
-    /// <summary>Whether the member has a state, and may act on it.</summary>
+    /// <summary>Whether the member has recovered, has not failed, and has its state loaded.</summary>
     public bool IsActive => IsRecovered && State is not ServerState.Failed && !HasReleasedState;
 
     /// <summary>Whether a new client connection stays open. A member without a leader accepts it, since an election ends soon.</summary>
@@ -56,7 +56,9 @@ internal sealed class Lifecycle(ServerContext context)
     /// <summary>Whether a client may send a request. Otherwise a request closes its connection.</summary>
     public bool AcceptsRequests => !IsExcluded && !context.Machine.WritesAreStopped && !HasReleasedState;
 
-    /// <summary>Whether accepted requests reach the front. A member that stops ignores them, and completes the earlier requests.</summary>
+    /// <summary>
+    /// Whether accepted requests reach the front end. A stopping member ignores new requests, and completes earlier ones.
+    /// </summary>
     public bool ProcessesRequests => State is ServerState.Looking or ServerState.Serving;
 
     /// <summary>Whether a client may read now. Otherwise the tree may be incomplete, or have ACLs that were replaced.</summary>
@@ -88,7 +90,7 @@ internal sealed class Lifecycle(ServerContext context)
 
     public void Stop() => State = ServerState.Stopped;
 
-    /// <summary>Ends the server because of an error. The reason names the place and the remedy.</summary>
+    /// <summary>Puts the server in the failed state. The reason gives the error's location and the remedy.</summary>
     public void Fail(string reason, Effects effects)
     {
         if (State is ServerState.Failed)

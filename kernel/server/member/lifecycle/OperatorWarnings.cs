@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Log messages for operators about conditions that last. Each condition is logged once, or at a limited rate.</summary>
+/// <summary>Warns operators about persistent conditions. Each warning is logged once, or is rate-limited.</summary>
 /// <remarks>The messages have no other effect: the server does not depend on them.</remarks>
 internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycle)
 {

@@ -3,12 +3,14 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The first readiness of a member after its start (docs/design/lifecycle.md#first-readiness). A rolling restart then stops the next
-/// member, and this member needs its links with the others for a majority.
+/// Decides when a member first reports ready after a start (docs/design/lifecycle.md#first-readiness). A rolling restart then stops the
+/// next member, so this member must already be connected to the other voters to preserve a majority.
 /// </summary>
 internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
 {
-    /// <summary>The longest wait for links. It outlasts the usual caching of names, but a lost link must not keep clients away.</summary>
+    /// <summary>
+    /// The longest wait for links. It exceeds typical DNS caching, but is bounded so that a broken link cannot block readiness.
+    /// </summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
 
     private readonly Raft _raft = context.Raft;
@@ -23,7 +25,9 @@ internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
 
     private bool IsWaiting => !WasReady && context.Settings.TracksReadiness && lifecycle is { IsServing: true, Standing: Standing.Member };
 
-    /// <summary>Ends the wait, or asks the leader for its links. A follower has a tick for each heartbeat, and needs no deadline.</summary>
+    /// <summary>
+    /// Reports ready if possible, or asks the leader about its links. Followers tick every heartbeat, so no deadline is needed.
+    /// </summary>
     public void Advance(Effects effects)
     {
         if (!IsWaiting)

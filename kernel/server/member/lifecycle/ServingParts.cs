@@ -23,7 +23,7 @@ internal sealed class ServingParts
     public void Update(Effects effects)
     {
         Rules.Update(effects);
-        Leaderless.UpdateReadOnly(effects);   // before connections are closed that read-only mode can keep
+        Leaderless.UpdateReadOnly(effects);   // first, so that read-only clients are not disconnected
         Leaderless.CloseConnections(effects);
     }
 }

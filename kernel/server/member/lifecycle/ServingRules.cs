@@ -3,7 +3,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>When a member begins and ceases to serve clients.</summary>
+/// <summary>Decides when a member starts and stops serving clients.</summary>
 /// <remarks>
 /// A leader serves once it has applied its no-op entry. A follower serves while it is not excluded, knows a leader, has applied that
 /// leader's no-op entry, and has caught up. A lagging member is therefore not ready, and a rolling restart waits for it before it stops the
@@ -22,8 +22,8 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     private bool IsCaughtUpFollower => FollowsEstablishedLeader && !lifecycle.IsExcluded && _raft.Applied >= _raft.CatchUpTarget;
 
     /// <summary>
-    /// Whether this server may serve before it is added. With reconfigEnabled, ZooKeeper's tools wait for that before they add it. Without
-    /// it, ZooKeeper's operators only edit the server lines, and would take a serving participant for a voter.
+    /// Whether this server may serve clients before it is added. With reconfigEnabled, ZooKeeper's tools wait for a server to serve before
+    /// adding it. Without it, operators used to ZooKeeper only edit the server lines, and would mistake a serving participant for a voter.
     /// </summary>
     private bool MayServeAsJoiner => (_hasObserverLine || context.Settings.ReconfigEnabled) && !_isLaxerThanLeader;
 
@@ -59,8 +59,8 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     }
 
     /// <summary>
-    /// Excludes a joiner that would admit clients which its leader would not. No operator has checked its settings yet. Each session begins
-    /// with one of these entries, so no client is served before the comparison.
+    /// Excludes a joiner whose access settings are more permissive than the leader's, since no operator has vetted it yet. Every session
+    /// starts with a CreateSession or Attach entry, so no client is served before this check.
     /// </summary>
     public void CompareAccessRules(in Command command, Effects effects)
     {

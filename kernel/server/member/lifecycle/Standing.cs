@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The place of a server in its ensemble, according to the applied entries (docs/design/membership.md#non-members).</summary>
+/// <summary>A server's membership status, according to the applied entries (docs/design/membership.md#non-members).</summary>
 internal enum Standing : byte
 {
     /// <summary>A voter or an observer, or a server that follows no ensemble yet.</summary>

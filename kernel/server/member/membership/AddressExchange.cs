@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The address of a member whose own configuration lacks it. The others send the address at which they reach it.</summary>
+/// <summary>Lets a member learn its own address from the other members when its configuration does not specify one.</summary>
 /// <remarks>
 /// In a container, the container's own server line often has 0.0.0.0, the address to listen on. The member list needs an address that other
 /// members can use, and their configurations have it.
@@ -54,7 +54,8 @@ internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable li
             return member;
         var reported = line.PeerAddress.Length == 0 ? ReportedAddress(member.PeerAddress) : null;
         var client = line.ClientAddress.Length > 0 ? line.ClientAddress : reported?.ClientAddress ?? "";
-        // Lines may each have only their own client address. If none has one, the operator keeps these addresses from clients.
+        // Each member's configuration may give only its own client address, so keep the listed one. If no line has a client address, the
+        // operator is hiding them from clients.
         var keepsListedClient = client.Length == 0 && settings.Ensemble.Exists(static other => other.ClientAddress.Length > 0);
         return member with
         {

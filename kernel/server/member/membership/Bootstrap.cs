@@ -23,7 +23,9 @@ internal sealed class Bootstrap(
     private readonly bool[] _hasInitialState = new bool[byte.MaxValue + 1];
     private bool _hasLoggedDecline, _hasLoggedTwoStates, _hasLoggedOtherMembers, _hasLoggedAbandoned;
 
-    /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
+    /// <summary>
+    /// Why this server cannot join or form a cluster with its connected peers, and the remedy; null if there is no obstacle.
+    /// </summary>
     public string? Obstacle
     {
         get
@@ -47,7 +49,7 @@ internal sealed class Bootstrap(
         var image = context.HardState.State.Snapshot.Position;
         var promised = context.HardState.State.RepairTarget.Position;
         lifecycle.AwaitEnsemble();
-        // A hello without founders differs from that of every founder, so no other server can count this one for a new ensemble.
+        // An empty founder list never matches another server's, so no other server can count this one toward a new cluster.
         var founders = _settings.MayFoundEnsemble ? _settings.Ensemble : [];
         _agreement = new(founders, _settings.Id, context.HardState.State.DiskId)
         {
@@ -183,7 +185,7 @@ internal sealed class Bootstrap(
             Decline(from, membership);
             return;
         }
-        // The member takes the sender's term: only the members that started the ensemble have their first term from the clock.
+        // Adopt the sender's term. Only the members that bootstrap the cluster derive their first term from the clock.
         var term = new Term(Math.Max(context.HardState.State.Term.Value, message.Term.Value));
         JoinEnsemble(message.Sender.Ensemble, membership, term, message.Sender.Format, $"Joined member {from}'s cluster:", effects);
     }
@@ -224,7 +226,7 @@ internal sealed class Bootstrap(
         TryStart(effects);
     }
 
-    /// <summary>Processes an address of this member that another one has sent. The ensemble may have waited for it.</summary>
+    /// <summary>Processes this member's address as reported by a peer. Bootstrap may have been waiting for it.</summary>
     private void AddressReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (addresses.ResponseReceived(from, message) && !lifecycle.IsInEnsemble && _settings.MayFoundEnsemble)
@@ -321,7 +323,7 @@ internal sealed class Bootstrap(
     private void JoinEnsemble(ulong ensemble, Membership membership, Term term, uint format, string how, Effects effects)
     {
         _trace.Log(LogSeverity.Information, 0, $"{how} {membership}.");
-        // A recorded wait for an initial state that was never announced does not count.
+        // Drop a promise to wait for an initial state if it was written but never announced.
         var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
         // A restored state keeps its version, even if another member does not support it.
         var state = context.HardState.State with { Format = Math.Max(format, context.HardState.State.Format) };
@@ -331,7 +333,7 @@ internal sealed class Bootstrap(
             effects);
     }
 
-    /// <summary>Processes a join offer of the leader to this empty server.</summary>
+    /// <summary>Processes the leader's join offer to this empty server.</summary>
     private void JoinOfferReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (lifecycle.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble) || message.Sender.Ensemble == 0

@@ -159,8 +159,8 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     }
 
     /// <summary>
-    /// Checks whether the sender is configured with the same members. If not, it means another ensemble, even if this member is in its
-    /// list.
+    /// Returns whether the sender is configured with the same members. If not, it is bootstrapping a different cluster, even if it lists
+    /// this member.
     /// </summary>
     public bool HasSameMembers(ReadOnlySpan<byte> configuredMembers) => configuredMembers.SequenceEqual(_configuredMembers);
 

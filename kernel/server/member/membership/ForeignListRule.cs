@@ -9,8 +9,8 @@ namespace Quorate.Kernel.Members;
 internal static class ForeignListRule
 {
     /// <summary>
-    /// Returns whether a member list has addresses, but no member has the one in its server line. A server without its own line finds no
-    /// list foreign.
+    /// Returns whether a member list has addresses, but none matches the corresponding server line. Always false if the configuration has
+    /// no line for this server.
     /// </summary>
     public static bool IsForeign(Settings settings, IReadOnlyList<Member> members)
     {
@@ -22,7 +22,7 @@ internal static class ForeignListRule
             settings.Ensemble.Exists(line => line.Id == member.Id && IsSame(line.PeerAddress, member.PeerAddress));
     }
 
-    /// <summary>Compares hosts and peer ports. An empty address stands for a wildcard, and equals none.</summary>
+    /// <summary>Compares hosts and peer ports. An empty address, which stands for a wildcard address, matches nothing.</summary>
     private static bool IsSame(string one, string other) =>
         one.Length > 0 && EndpointOf(one).Equals(EndpointOf(other), StringComparison.OrdinalIgnoreCase);
 

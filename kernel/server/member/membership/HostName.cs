@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>Checks from the host of an address, without resolving names, which members can connect to it.</summary>
+/// <summary>Classifies the host part of an address as wildcard or loopback, without resolving names.</summary>
 internal static class HostName
 {
     private static readonly IpAddress UnspecifiedIPv4 = new(0xFFFF_0000_0000);

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>How the wanted members differ from the present ones. Disk ids are not compared.</summary>
 internal sealed class MembershipDifference(Membership present, Membership wanted)
 {
-    /// <summary>The wanted servers that are no members.</summary>
+    /// <summary>The desired servers that are not members yet.</summary>
     public List<Member> Joining => wanted.Members.FindAll(line => present.Find(line.Id) is null);
 
     /// <summary>The members that are not wanted.</summary>
@@ -17,7 +17,7 @@ internal sealed class MembershipDifference(Membership present, Membership wanted
     /// <summary>The voters that are to be observers.</summary>
     public List<Member> Demoted => present.Voters.FindAll(member => wanted.IsObserver(member.Id));
 
-    /// <summary>The members that are wanted at other addresses. An address that only one side has is no difference.</summary>
+    /// <summary>The members whose desired addresses differ. An address that is missing on either side is ignored.</summary>
     public List<Member> Moved => present.Members.FindAll(member => wanted.Find(member.Id) is { } line
         && (Differ(member.PeerAddress, line.PeerAddress) || Differ(member.ClientAddress, line.ClientAddress)));
 
@@ -27,7 +27,7 @@ internal sealed class MembershipDifference(Membership present, Membership wanted
     private static bool Differ(string one, string other) =>
         one.Length > 0 && other.Length > 0 && !Canonical(one).Equals(Canonical(other), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Leaves out a host that stands for all addresses, since it has several spellings.</summary>
+    /// <summary>Strips a wildcard host, since it has several spellings.</summary>
     private static string Canonical(string address)
     {
         var host = HostName.Of(address);

@@ -44,8 +44,8 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
     }
 
     /// <summary>
-    /// Returns the disk id of a server that was heard from recently; otherwise 0. The link to a crashed computer stays up for a while, and
-    /// its server may come back with an empty disk and another disk id.
+    /// Returns the disk id of a server that was heard from recently; otherwise 0. The link to a crashed machine stays up for a while, and
+    /// its server may come back with an empty disk and a new disk id.
     /// </summary>
     public ulong PresentDiskId(ServerId id) =>
         clock.Now.Instant - _heardAt[id.Value] <= 2 * raft.ElectionTimeout ? _diskIds[id.Value] : 0;
@@ -77,7 +77,9 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
                 raft.AddNonMember(new(peer, DiskId: _diskIds[peer.Value]), clock.Now);
     }
 
-    /// <summary>Sends an empty server a join offer. It names the server's disk id, so that no later server there accepts it.</summary>
+    /// <summary>
+    /// Sends a join offer to an empty server. It includes the disk id, so that a later server at that address cannot accept it.
+    /// </summary>
     public void OfferToJoin(ServerId to, ulong diskId, Effects effects)
     {
         Replicate();

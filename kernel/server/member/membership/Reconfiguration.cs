@@ -117,7 +117,7 @@ internal sealed class Reconfiguration
         return ErrorCode.Ok;
     }
 
-    /// <summary>Accepts the new disk of a member. Its line has no addresses, and they stay: server.3=</summary>
+    /// <summary>Handles a line without addresses, such as "server.3=", which accepts a member's new disk and keeps its addresses.</summary>
     private ErrorCode Renew(string name, Membership now)
     {
         var error = ServerSpec.ParseId(name[(name.LastIndexOf('.') + 1)..], out var id);

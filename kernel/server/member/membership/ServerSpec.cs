@@ -11,7 +11,7 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
     private const string AnyAddress = "0.0.0.0";
 
     /// <summary>Parses a line of a reconfig request.</summary>
-    /// <returns>Ok; MarshallingError if the id is no number; BadArguments if the line is malformed otherwise.</returns>
+    /// <returns>Ok; MarshallingError if the id is not a number; BadArguments if the line is otherwise malformed.</returns>
     public static ErrorCode Parse(string text, out ServerSpec spec)
     {
         spec = default;
@@ -34,7 +34,7 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
     }
 
     /// <summary>Parses the id of a member, from 1 to 255.</summary>
-    /// <returns>Ok; MarshallingError if the id is no number; BadArguments if it is out of range.</returns>
+    /// <returns>Ok; MarshallingError if the id is not a number; BadArguments if it is out of range.</returns>
     public static ErrorCode ParseId(string text, out ServerId id)
     {
         id = default;

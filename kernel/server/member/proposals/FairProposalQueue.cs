@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Members;
 /// stops leading, the forwarding members send their proposals to the next leader.
 /// </remarks>
 /// <param name="self">This member, which stands for the <see cref="Frontend.ConnectionsWaitingToPropose"/> of its own clients.</param>
-/// <param name="bytesMax">The size of a member's queue, in bytes, from which on no more of its proposals are accepted.</param>
+/// <param name="bytesMax">The per-member queue limit in bytes. At the limit, that member's proposals are rejected.</param>
 internal sealed partial class FairProposalQueue(ServerId self, long bytesMax)
 {
     private sealed class MemberQueue
@@ -28,8 +28,8 @@ internal sealed partial class FairProposalQueue(ServerId self, long bytesMax)
     public int Forwarded { get; private set; }
 
     /// <summary>
-    /// Queues a proposal that a member forwarded; returns false if too many bytes of that member wait already. Members send proposals again
-    /// that they do not find in the log in time, so copies of waiting proposals are ignored.
+    /// Queues a forwarded proposal; returns false if the sender's queue is full. Members resend proposals that do not appear in the log in
+    /// time, so duplicates of queued proposals are ignored.
     /// </summary>
     public bool TryEnqueue(ServerId from, ulong ticket, ReadOnlySpan<byte> command)
     {

@@ -59,15 +59,13 @@ internal sealed partial class ForwardedProposals(Limits limits)
     /// <summary>Whether a proposal is not in the log yet.</summary>
     public bool IsUnderWay => _unlogged > 0;
 
-    /// <summary>
-    /// The time since which the oldest proposal that is not in the log has been the oldest, or at which it was last sent.
-    /// </summary>
+    /// <summary>The start of the resend timer: when the oldest unlogged proposal became the oldest, or was last resent.</summary>
     public Instant Since { get; private set; } = Instant.Never;
 
     /// <summary>Restarts <see cref="Since"/> without sending anything again.</summary>
     public void WaitAgain(Instant now) => Since = now;
 
-    /// <summary>Lets the tickets begin after a number.</summary>
+    /// <summary>Starts ticket numbering after the given number.</summary>
     public void BeginTicketsAfter(ulong number) => _ticketsAfter = _lastTicket = number;
 
     /// <summary>Returns whether <see cref="NextTicket"/> has returned a ticket.</summary>
@@ -162,7 +160,7 @@ internal sealed partial class ForwardedProposals(Limits limits)
         ResendUnlogged(now);
     }
 
-    /// <summary>Sends the proposals again that are not in the log: the leader has not accepted them, or they were lost.</summary>
+    /// <summary>Resends the proposals that are not in the log, because the leader rejected them or they were lost.</summary>
     public void ResendUnlogged(Instant now)
     {
         _sent = 0;
@@ -220,7 +218,7 @@ internal sealed partial class ForwardedProposals(Limits limits)
 
     private void Add(Proposal proposal)
     {
-        // Handshakes are never dropped. If they were linked, each applied handshake would visit all others of its session.
+        // Leave handshakes out of the per-session list. They are never dropped, and each applied one would have to scan all the others.
         if (proposal.Attachment != 0)
         {
             proposal.Before = _newest.GetValueOrDefault(proposal.Session);

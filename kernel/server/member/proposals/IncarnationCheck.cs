@@ -4,8 +4,9 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The check for proposals of other processes with this server's id, after which the machine would skip its own. They come from starts that
-/// the disk has forgotten (docs/design/proposals.md#starts-that-a-disk-has-forgotten), or from a joiner with another disk.
+/// Detects proposals that another process made under this server's id, which would make the state machine skip this process's proposals.
+/// They come from runs lost in a disk rollback (docs/design/proposals.md#starts-that-a-disk-has-forgotten), or from a joiner with a
+/// different disk.
 /// </summary>
 internal sealed class IncarnationCheck(ServerContext context, Lifecycle lifecycle, ProposalForwarder forwarder, Proposer proposer)
 {
@@ -26,8 +27,8 @@ internal sealed class IncarnationCheck(ServerContext context, Lifecycle lifecycl
     }
 
     /// <summary>
-    /// Begins a new incarnation if another disk takes over the sequence of this id, of which the state has only one. Call it before the
-    /// command is applied. The numbers of the present incarnation would be a gap forever.
+    /// Begins a new incarnation if a server with another disk proposes under this id. The state machine keeps one proposal sequence per id,
+    /// so it would skip all further proposals of the current incarnation as gaps. Call this before the command is applied.
     /// </summary>
     public void RestartIfDisplaced(in Command command, Effects effects)
     {

@@ -79,7 +79,7 @@ internal sealed partial class LeaderHousekeeping(ServerContext context, Lifecycl
         var sessions = context.Machine.Sessions;
         var row = sessions.Find(session);
         var kind = context.Front.Expiry.IsPostponed(row) ? CommandKind.Postponed : CommandKind.Silent;
-        // The timers and the log agree: only a postponement records a silence again.
+        // The timers must agree with the log: only a postponement records silence for a session that is already marked silent.
         Invariant.Holds(kind == CommandKind.Postponed || _raft.UnappliedCount > 0 || sessions[row].SilentMilliseconds == 0);
         Span<byte> milliseconds = stackalloc byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(milliseconds, (int)silence.TotalMilliseconds);

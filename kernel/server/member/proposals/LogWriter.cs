@@ -13,9 +13,9 @@ internal sealed partial class LogWriter(ServerContext context, ProposalForwarder
     public Instant Deadline => MayWrite ? context.Journal.Deadline : Instant.Never;
 
     /// <summary>
-    /// Whether the superblock allows new records. It must keep out the programs that cannot read them
-    /// (docs/design/storage.md#format-versions). And once it names a received snapshot, the next segment belongs to the log after that
-    /// snapshot.
+    /// Whether the superblock allows new records. A new format version must be durable first, to lock out older binaries
+    /// (docs/design/storage.md#format-versions). Writes also wait while a received snapshot is installed, because the next segment belongs
+    /// to the log after that snapshot.
     /// </summary>
     private bool MayWrite =>
         context.HardState.IsDurable(HardStateChange.Format) && !context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
@@ -64,7 +64,7 @@ internal sealed partial class LogWriter(ServerContext context, ProposalForwarder
             _raft.Flushed(_raft.Log.Last, _raft.Log.LastTerm);
     }
 
-    /// <summary>Processes a completion of the disk.</summary>
+    /// <summary>Processes a disk completion.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome)
     {
         var journal = context.Journal;

@@ -18,7 +18,7 @@ internal sealed class PendingReconfig(Settings settings)
     /// <summary>Whether nothing else is appended until the log is applied, because the decision must follow all earlier entries.</summary>
     public bool StopsProposals { get; private set; }
 
-    /// <summary>Whether the leader has not looked at the servers of the request yet.</summary>
+    /// <summary>Whether the leader has yet to check the servers named in the request.</summary>
     public bool IsNew { get; private set; }
 
     /// <summary>The confirmation round that the voters must respond to before the change begins; 0 until it is requested.</summary>
@@ -41,7 +41,7 @@ internal sealed class PendingReconfig(Settings settings)
         _waitsUntil = now + JoinTimeout;
     }
 
-    /// <summary>Records that the leader has looked at the servers of the request.</summary>
+    /// <summary>Records that the leader has checked the servers named in the request.</summary>
     public void MarkSeen() => IsNew = false;
 
     public void StopProposals() => StopsProposals = true;
@@ -55,7 +55,7 @@ internal sealed class PendingReconfig(Settings settings)
         _roundUntil = until;
     }
 
-    /// <summary>Discards the round, because its responses would be old at the end of another wait.</summary>
+    /// <summary>Discards the round when the reconfig must wait for something else, because its responses would be stale by then.</summary>
     public void ForgetRound() => Round = 0;
 
     /// <summary>Returns whether the time for the responses to the round is over.</summary>

@@ -39,8 +39,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     private bool IsOverdue => context.Now.Instant >= _proposals.Since + _raft.ElectionTimeout;
 
     /// <summary>
-    /// Begins the tickets at a number that follows from the clock. They then differ from those of a process that had the same incarnation,
-    /// before the disk went back to an older copy (docs/design/proposals.md#starts-that-a-disk-has-forgotten).
+    /// Seeds the ticket numbers from the wall clock, so that they differ from those of an earlier process that had the same incarnation
+    /// before a disk rollback (docs/design/proposals.md#starts-that-a-disk-has-forgotten).
     /// </summary>
     public void Start() => _proposals.BeginTicketsAfter((ulong)context.Now.Wall.Milliseconds * TicketsPerMillisecond);
 
@@ -69,7 +69,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         if (_proposals.IsEmpty || !context.Leader.IsAnother)
             return;
         var now = context.Now.Instant;
-        // The leader sends no entries to a member whose disk is stuck. So missing entries show no loss, and copies would fill the log.
+        // The leader sends no entries while this member's disk is stuck, so the proposals may not be lost. Resending would fill the log
+        // with duplicates.
         if (IsOverdue && _raft.IsDiskStuck(context.Now))
             _proposals.WaitAgain(now);
         if (!_proposals.HasUnsent && _proposals.IsUnderWay && (IsOverdue || _raft.TryConsume(Failpoint.ResendNow)))
@@ -103,11 +104,13 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     /// <summary>Removes all proposals, because a new incarnation begins.</summary>
     public void Clear() => _proposals.Clear();
 
-    /// <summary>Records that an entry was written to this member's journal. Its own proposal in the entry is not sent again.</summary>
+    /// <summary>
+    /// Records that an entry was written to the journal. If it holds one of this member's proposals, that proposal is not resent.
+    /// </summary>
     public void Logged(in Entry entry)
     {
-        // An entry can be applied before it is written here. If it was not executed then, its proposal is sent again and does not count
-        // as logged.
+        // An entry can be applied before it is written here. If it was skipped because of a gap, its proposal must be resent, and must not
+        // count as logged.
         if (!_proposals.IsUnderWay || entry.Index <= _raft.Applied)
             return;
         var command = CommandCodec.Read(entry.Body);
@@ -128,7 +131,7 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         Resend();
     }
 
-    /// <summary>Processes the result of a command. An own proposal is removed, or sent again because an earlier one is missing.</summary>
+    /// <summary>Processes a command's outcome. This member's own proposal is removed, or resent if an earlier one is missing.</summary>
     public void Applied(in Command command, in Outcome outcome)
     {
         if (IsOwn(command))
@@ -148,7 +151,7 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
             _proposals.GapFound(command.Ticket, context.Now.Instant);
             return;
         }
-        // The leader refuses a request that is too large by appending it without its record.
+        // The leader rejects an oversized request by appending it without its payload.
         var proposedLength = _proposals.Applied(command.Ticket);
         if (proposedLength > CommandCodec.Length(command))
             warnings.RequestTooLarge(command.Session);

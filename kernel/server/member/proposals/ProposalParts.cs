@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that bring commands into the log, and the log, the term and the vote onto the disk.</summary>
+/// <summary>The components that append commands to the log, and persist the log, term and vote.</summary>
 internal sealed class ProposalParts
 {
     public ProposalParts(ServerContext context, Lifecycle lifecycle, ServingParts serving, ReadIndex readIndex)

@@ -6,8 +6,7 @@ namespace Quorate.Kernel.Members;
 internal sealed class TermWriter(Raft raft, HardState hardState, InputClock clock, Lifecycle lifecycle)
 {
     /// <summary>
-    /// Writes the term and the vote before the member sends or does anything in that term. Also records the end of a repair, once the disk
-    /// again has what the member may have lost.
+    /// Persists the term and vote before the member acts in that term. Also clears the repair target once the repair is complete.
     /// </summary>
     public void WriteIfChanged(Effects effects)
     {
@@ -26,8 +25,8 @@ internal sealed class TermWriter(Raft raft, HardState hardState, InputClock cloc
     }
 
     /// <summary>
-    /// Ends the server if consensus cannot continue. A disk that went back to an older copy is first marked durably, because at the next
-    /// start no other member may be there to detect that.
+    /// Fails the server if consensus cannot continue. A rolled-back disk is first marked durably, because at the next start no running
+    /// member may be able to detect the rollback.
     /// </summary>
     public void FailIfConsensusHasFailed(Effects effects)
     {

@@ -55,7 +55,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Whether this member elects itself at once, so that no entry of it is replaced (docs/design/consensus.md#the-only-voter).
+    /// Whether this member elects itself immediately, so that none of its entries can be replaced
+    /// (docs/design/consensus.md#the-only-voter).
     /// </summary>
     private bool ElectsItself => _isAlone && !_isUnderRepair;
 
@@ -90,9 +91,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Restores a journal entry. The journal of a single member is its own quorum, so all its entries are committed. Otherwise only entries
-    /// recorded as committed are applied. The others stay in memory, which has room for them if it had when they were written. Applied
-    /// entries need not stay.
+    /// Restores a journal entry. A sole voter is its own quorum, so all its entries are committed. Otherwise only entries recorded as
+    /// committed are applied and evicted. The rest stay in the log ring, where they also fit before the restart.
     /// </summary>
     void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
@@ -131,7 +131,7 @@ internal sealed class ServerRecovery : IRecoverySink
     /// <summary>Begins to read the disk.</summary>
     public void Begin(Effects effects) => _recovery.Begin(effects);
 
-    /// <summary>Processes a completion of the disk. The last one starts the server.</summary>
+    /// <summary>Processes a disk completion, and starts the server when recovery is complete.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
         if (_lifecycle.State is ServerState.Stopped)
@@ -237,8 +237,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Gives a restored or imported folder a new disk id at its first start. The ensemble id follows from the disk ids, and copies of the
-    /// folder may start several ensembles.
+    /// Gives a restored or imported directory a new disk id at its first start. The cluster id is derived from the disk ids, and clusters
+    /// started from copies of one directory must get different ids.
     /// </summary>
     private SuperblockState WithOwnDiskId(SuperblockState state)
     {
@@ -246,8 +246,8 @@ internal sealed class ServerRecovery : IRecoverySink
         return state with { DiskId = newDisk.DiskId, ProofKey = newDisk.ProofKey };
     }
 
-    /// <summary>Returns the member that has the disk id of this data folder; null if none has.</summary>
-    /// <remarks>Several have it if they began on copies of one folder. Each of them must be able to restart.</remarks>
+    /// <summary>Returns the member with this data directory's disk id; null if there is none.</summary>
+    /// <remarks>Members that started from copies of one directory share a disk id. Each must still be able to restart.</remarks>
     private ServerId? OwnerOf(SuperblockState state)
     {
         var all = Membership.Decode(HardState.MembershipOf(_context.Machine, state));
@@ -279,7 +279,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Returns whether the disk rules out a removal. A snapshot has only the last membership, and corruption may hide any.
+    /// Returns whether the disk proves that this server was never a member, and so was never removed. A snapshot keeps only the last
+    /// membership, and corruption may hide others, so either rules out the proof.
     /// </summary>
     private bool WasNeverMember(SuperblockState state) => !_wasListed && state.Snapshot.Number == 0 && state.RepairTarget.IsNone;
 }

@@ -6,8 +6,8 @@ namespace Quorate.Kernel.Members;
 internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>
-    /// How long the postponement outlasts the wait. A client that has given up its attempt sleeps for up to 2 s before the next attempt,
-    /// and waits at no member in that time.
+    /// How long expiry stays postponed after the last waiting client is gone. A client sleeps for up to 2 s between connection attempts,
+    /// and no member sees it waiting during that time.
     /// </summary>
     public static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
 
@@ -40,7 +40,7 @@ internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecy
         if (context.Now.Instant < _reportAt)
             return;
 
-        // Each member is told, because the next leader must know it when it is elected.
+        // Notify every member, because any of them may be the next leader.
         _reportAt = context.Now.Instant + context.Settings.HeartbeatInterval;
         for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
             context.Links.Send(peer, PeerKind.ClientsWait, [], effects);

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The time at which the host was asked to call, and how late it calls (docs/design/sessions.md#late-hosts).</summary>
+/// <summary>Tracks the server's next tick deadline, and detects when the host misses it (docs/design/sessions.md#late-hosts).</summary>
 internal sealed class HostDeadline(ServerContext context, UnansweredReports unanswered)
 {
     private Instant _publishedAt;
@@ -22,7 +22,7 @@ internal sealed class HostDeadline(ServerContext context, UnansweredReports unan
     /// Returns an additional deadline shortly before a session may expire. Without it, a pause that ends at the session's deadline would
     /// look like a punctual call, and the session would expire with its ping unread.
     /// </summary>
-    /// <remarks>An expiry that waits for room in the log has no deadline, so the check is repeated.</remarks>
+    /// <remarks>An expiry that is waiting for log space has no deadline, so the check is repeated.</remarks>
     public Instant PauseCheckBefore(Instant expiry)
     {
         if (expiry == Instant.Never)

@@ -47,7 +47,7 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
     /// <summary>Leader only: the number of requests that are not confirmed, those of other members included.</summary>
     public int Pending => _requests.Count + _pendingReports.Count;
 
-    /// <summary>When the touches that did not count are tried again.</summary>
+    /// <summary>When to retry the touches that the leader could not record yet.</summary>
     public Instant RetryDeadline => context.Front.Touches.HasUnrecorded ? _retryAt : Instant.Never;
 
     /// <summary>When the next touch report is due, or a response is overdue.</summary>
@@ -138,7 +138,7 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
         context.Front.Confirmed(request, effects);
     }
 
-    /// <summary>Processes a touch report of another member. The response follows when this leader knows that it still led.</summary>
+    /// <summary>Processes another member's touch report. The response is sent once leadership is confirmed.</summary>
     public void ReportReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (!_raft.IsEstablishedLeader || !TouchReports.TryRead(message.Body, out var number, _reported))

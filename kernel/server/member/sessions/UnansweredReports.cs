@@ -3,8 +3,8 @@ using Quorate.Kernel.Frontend;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The client connections of a member whose touch reports stay unanswered (docs/design/sessions.md#unanswered-touch-reports). A ZooKeeper
-/// client takes any reply as a sign of life, so it would go on reading here while its session expires.
+/// Disconnects clients when the leader does not answer this member's touch reports (docs/design/sessions.md#unanswered-touch-reports). A
+/// ZooKeeper client treats any reply as a sign of life, so it would otherwise keep reading here while its session expires.
 /// </summary>
 /// <remarks>A new link, leader or term does not end the wait, because a member may hear a leader that never hears it.</remarks>
 internal sealed class UnansweredReports(ServerContext context, Lifecycle lifecycle)
@@ -62,7 +62,7 @@ internal sealed class UnansweredReports(ServerContext context, Lifecycle lifecyc
     {
         _waitsSince = now;
         _countedThrough = now;
-        // An ordinary election takes up to two timeouts and a few flushes. The grace is fixed now, because the fault raises the timeout.
+        // A normal election takes up to two timeouts and a few flushes. Fix the grace period now, since the outage raises the timeout.
         _grace = 2 * context.Raft.ElectionTimeout + _settings.ElectionTimeout;
         if (_grace > _settings.LeaderlessTimeoutMax)
             _grace = _settings.LeaderlessTimeoutMax;

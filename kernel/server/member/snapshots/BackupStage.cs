@@ -7,7 +7,7 @@ internal enum BackupStage : byte
     None,
     /// <summary>The member applies everything that was acknowledged before the request.</summary>
     Confirming,
-    /// <summary>The member has applied it. The snapshot starts when the snapshot under way has ended.</summary>
+    /// <summary>All previously acknowledged writes are applied. The snapshot starts once any snapshot in progress has finished.</summary>
     Due,
     /// <summary>The snapshot is being written.</summary>
     Writing,

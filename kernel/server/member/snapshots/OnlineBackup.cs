@@ -68,7 +68,7 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
         else if (readIndex.Confirmed >= _request)
             Stage = BackupStage.Due;
         else if (context.Front.TouchReports.Number == 0 && readIndex.LastToApply is null && readIndex.Reported >= _request)
-            _request = readIndex.Request();   // the last one went to a former leader, and no client causes another
+            _request = readIndex.Request();   // the last request went to a previous leader, and nothing else retries it
         return Stage == BackupStage.Due;
     }
 

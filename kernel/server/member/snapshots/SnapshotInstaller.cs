@@ -10,6 +10,16 @@ namespace Quorate.Kernel.Members;
 /// not fit into memory together, it releases the current state when the file is durable, and loads the file
 /// (docs/design/snapshots.md#one-state-at-a-time).
 /// </summary>
+/// <remarks>
+/// The snapshot must be durable, and referenced by both superblock slots, before the member acknowledges it or deletes older files. If the
+/// state were replaced first:
+/// 1. A follower whose log ends at entry 100 installs a snapshot up to entry 500 in memory.
+/// 2. It flushes and acknowledges entry 501, and the leader commits it.
+/// 3. It crashes before the superblock is durable. Recovery loads the old state, from which entry 501 cannot be reached.
+/// While the superblock is being written, a crash may recover either state. So the member accepts no entries, deletes no old snapshots, and
+/// takes no snapshot of its own, which would replace the received one with an older state.
+/// Planted bugs: SnapshotInMemoryOnly, TrimsDuringInstall, OwnSnapshotContinues, SnapshotDuringInstall.
+/// </remarks>
 internal sealed partial class SnapshotInstaller(
     ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder,
     Proposer proposer)
@@ -27,7 +37,10 @@ internal sealed partial class SnapshotInstaller(
     /// </summary>
     public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
-    /// <summary>The most requests of this member's clients that the snapshot may skip. After a restart, any entry may be one.</summary>
+    /// <summary>
+    /// An upper bound on this member's client requests that the snapshot skips, and that therefore go unaudited. After a restart, any
+    /// skipped entry could be such a request.
+    /// </summary>
     private long MissingAuditLinesMax => context.Incarnation.Starts == 1 ? forwarder.Count
         : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)_raft.Applied.Value);
 
@@ -114,7 +127,7 @@ internal sealed partial class SnapshotInstaller(
             EndTransfer();
     }
 
-    /// <summary>Processes a completion of the disk.</summary>
+    /// <summary>Processes a disk completion.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
         if (_receiver is null)
@@ -167,7 +180,7 @@ internal sealed partial class SnapshotInstaller(
         _loader.Begin(effects);
     }
 
-    /// <summary>Processes a read of the received snapshot. A failure ends the server: only a restart reloads the released state.</summary>
+    /// <summary>Processes a read of the received snapshot. A failure is fatal: only a restart can reload the released state.</summary>
     public void ReadCompleted(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
         Invariant.Holds(_loader is not null);

@@ -2,14 +2,17 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>When the next part of a snapshot is due, and how many znodes it has (docs/design/snapshots.md#moving-cursor).</summary>
 /// <remarks>
-/// Requests wait while a part is written, so parts are small and most batches have none. Time adds znodes to the next part, so that a
-/// snapshot ends without writes. Entries add znodes too, so that it ends before the log has grown much, at any rate of writes.
+/// Requests wait while a part is written, so parts are small and most batches write none. The next part grows with elapsed time, so that
+/// the snapshot completes on an idle server. It also grows with each applied entry, so that the snapshot completes before the log has grown
+/// much, at any write rate.
 /// </remarks>
 internal sealed class SnapshotPace
 {
     private const int ZnodesPerInterval = 128, ZnodesPerEntry = 16, LogBytesPerZnode = 64;
 
-    /// <summary>The most that time adds to a part. If entries have added as much, the part does not wait for its time.</summary>
+    /// <summary>
+    /// The most znodes that elapsed time adds to a part. Once applied entries have added this many, the part is due immediately.
+    /// </summary>
     private const int LargePart = 1024;
 
     private const int PartMax = 4 * LargePart;

@@ -4,8 +4,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The end of an imported state that is not the ensemble's (docs/design/takeover.md#imports-that-differ). The member sets its files aside,
-/// and continues like one whose snapshots are lost: empty, and under repair.
+/// Discards an imported state that differs from the cluster's (docs/design/takeover.md#imports-that-differ). The member sets its files
+/// aside, and continues as if its snapshots were lost: empty, and under repair.
 /// </summary>
 /// <remarks>After a crash before the last step, the member finds the difference again, and adds the missing copies.</remarks>
 internal sealed class ImportReset(ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, SnapshotInstaller installer)
@@ -34,7 +34,7 @@ internal sealed class ImportReset(ServerContext context, Lifecycle lifecycle, Ch
             _step = BeginNextStep(effects);
     }
 
-    /// <summary>Processes a completion of the disk. Without the copy the member must not give up its state, so a failure ends it.</summary>
+    /// <summary>Processes a disk completion. A failure is fatal, because the member must not discard its state without a copy.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
         Invariant.Holds(_disk.Completed(ticket, outcome));

@@ -4,8 +4,8 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Appends the transactions of a running ZooKeeper server to the log, until it has ended (docs/design/takeover.md).</summary>
-/// <remarks>Until then the data folder need not survive a crash: the host imports again.</remarks>
+/// <summary>Appends a running ZooKeeper server's transactions to the log, until that server stops (docs/design/takeover.md).</summary>
+/// <remarks>During the import, the data directory need not survive a crash: the host imports again.</remarks>
 internal sealed class Takeover(
     ServerContext context, Applier applier, LogWriter logWriter, TermWriter termWriter, Checkpointer checkpointer)
 {
@@ -33,7 +33,7 @@ internal sealed class Takeover(
         };
     }
 
-    /// <summary>Takes the next transactions, each after its length. The earlier transactions must be in the log.</summary>
+    /// <summary>Accepts the next length-prefixed transactions. All earlier ones must already be in the log.</summary>
     public void Add(ReadOnlySpan<byte> transactions)
     {
         Invariant.Holds(_next == _waiting.Length && !_hasEnded);
@@ -41,14 +41,18 @@ internal sealed class Takeover(
         _next = 0;
     }
 
-    /// <summary>Records that ZooKeeper has ended, and which epoch it had accepted. Its clients may have seen zxids of that epoch.</summary>
+    /// <summary>
+    /// Records that ZooKeeper has stopped, and moves to a term above its accepted epoch, whose zxids clients may have seen.
+    /// </summary>
     public void End(ReadOnlySpan<byte> acceptedEpoch)
     {
         _hasEnded = true;
         _raft.Reach(new Term(Math.Max(BinaryPrimitives.ReadUInt32LittleEndian(acceptedEpoch), _raft.Term.Value)).Next, context.Now);
     }
 
-    /// <summary>Appends and applies what there is room for. Ends the import when ZooKeeper has ended and everything is durable.</summary>
+    /// <summary>
+    /// Appends and applies as many transactions as fit. Finishes the import once ZooKeeper has stopped and everything is durable.
+    /// </summary>
     public void Advance(Effects effects)
     {
         AppendWaiting(effects);

@@ -5,13 +5,13 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// What members that have taken over from ZooKeeper agree on before they serve: a random ensemble id, and the digest of the imported state.
-/// The entry of the first membership has both (docs/design/takeover.md#identity-after-a-takeover).
+/// After a takeover, the members agree on a random cluster id and on the imported state's digest before they serve clients. The first
+/// membership entry carries both (docs/design/takeover.md#identity-after-a-takeover).
 /// </summary>
 internal sealed class TakeoverAgreement(
     ServerContext context, Lifecycle lifecycle, Reconfigurer reconfigurer, Bootstrap bootstrap, LeaderHousekeeping housekeeping)
 {
-    /// <summary>How many election timeouts a leader waits for further voters, if the states of those present differ.</summary>
+    /// <summary>How many election timeouts a leader waits for more voters to report, while no digest has a majority.</summary>
     private const int ElectionTimeoutsAwaited = 10;
 
     private readonly Raft _raft = context.Raft;
@@ -32,7 +32,9 @@ internal sealed class TakeoverAgreement(
             Finish();
     }
 
-    /// <summary>Takes the ensemble id of a frame if it is in this member's log: the sender knows that the entry is committed.</summary>
+    /// <summary>
+    /// Adopts a frame's cluster id if this member's log proposes the same id. Its use proves that the entry is committed.
+    /// </summary>
     public void Follow(in PeerIdentity sender, Effects effects)
     {
         if (_raft.IsProvisional && _raft.FirstUnappliedMembership is { } index && IdAt(index) == sender.Ensemble)
@@ -71,7 +73,10 @@ internal sealed class TakeoverAgreement(
             housekeeping.Begin();
     }
 
-    /// <summary>Reports the state, or chooses one as the leader, once the no-op entry is applied. No import follows that entry.</summary>
+    /// <summary>
+    /// Once the no-op entry is applied, followers report their digests and the leader chooses one. No imported transaction follows that
+    /// entry, so the digests are comparable.
+    /// </summary>
     private void CompareStates(Effects effects)
     {
         if (_raft.Leader == default || context.Machine.AppliedTerm != _raft.Term || _raft.IsChanging)
@@ -103,7 +108,9 @@ internal sealed class TakeoverAgreement(
         context.Links.Send(_raft.Leader, PeerKind.ImportedState, body, effects);
     }
 
-    /// <summary>Returns the state of a majority, or else that of this leader; null while further voters may complete a majority.</summary>
+    /// <summary>
+    /// Returns the majority's digest, or else this leader's; null while waiting for voters that could still complete a majority.
+    /// </summary>
     private Digest? ChooseState()
     {
         _states[context.Settings.Id.Value] = context.Machine.ContentDigest;

@@ -24,7 +24,7 @@ internal sealed class TakeoverParts
     /// <summary>Whether the member still follows ZooKeeper. Until that ends, it does nothing else.</summary>
     public bool IsImporting => _raft.IsImporting;
 
-    /// <summary>Whether the member accepts neither entries nor snapshots, because it gives up a state that is not the ensemble's.</summary>
+    /// <summary>Whether the member rejects entries and snapshots while it discards an import that differs from the cluster's.</summary>
     public bool RefusesEntries => _raft.IsImportRejected;
 
     /// <inheritdoc cref="Takeover.Add"/>

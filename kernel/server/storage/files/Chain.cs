@@ -10,10 +10,12 @@ internal static class Chain
     /// <summary>The value before the first entry.</summary>
     public const ulong Start = 0;
 
-    /// <summary>Returns the position of a transaction of ZooKeeper. It is the same on all members, wherever their logs begin.</summary>
+    /// <summary>Returns a ZooKeeper transaction's log position. It is the same on all members, wherever their logs begin.</summary>
     public static LogPosition PositionOf(Zxid zxid) => new(new((ulong)zxid.Value + 1), zxid.Epoch, OfImport(new((ulong)zxid.Value + 1)));
 
-    /// <summary>Returns the value after a transaction of ZooKeeper: an entry at <see cref="PositionOf"/> with the time 0.</summary>
+    /// <summary>
+    /// Returns the chain value of an imported ZooKeeper transaction: an entry at <see cref="PositionOf"/> with timestamp 0.
+    /// </summary>
     public static ulong OfImport(LogIndex index) => Hash64.Bits(index.Value) | 1;
 
     /// <summary>Returns the value after an entry, given the value before it.</summary>

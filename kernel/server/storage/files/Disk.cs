@@ -28,13 +28,13 @@ public readonly record struct DiskFile(DiskFileKind Kind, ulong Number)
 {
     private const int KindsToCopy = DiskFileKind.SetAsideSuperblock - DiskFileKind.Superblock;
 
-    /// <summary>Whether the file belongs to those that recovery has set aside.</summary>
+    /// <summary>Whether this is one of the set-aside files.</summary>
     internal bool IsSetAside => Kind >= DiskFileKind.SetAsideSuperblock;
 
     /// <summary>Returns the copy that <see cref="EffectKind.DiskSetAside"/> makes of this file.</summary>
     public DiskFile ToSetAside() => new(Kind + KindsToCopy, Number);
 
-    /// <summary>Returns the file of which this one is a copy; this file itself if it is no copy.</summary>
+    /// <summary>Returns the original of a set-aside copy, or this file if it is not a copy.</summary>
     internal DiskFile ToOriginal() => IsSetAside && Kind != DiskFileKind.SetAsideManifest ? new(Kind - KindsToCopy, Number) : this;
 }
 

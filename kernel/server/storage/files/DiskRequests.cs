@@ -11,7 +11,7 @@ internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind own
     private int _first, _end;   // the used part, by ascending tickets; all requests before it have ended
     private int _count;
 
-    /// <summary>Whether all requests have ended.</summary>
+    /// <summary>Whether all requests have completed.</summary>
     public bool IsIdle => _count == 0;
 
     /// <summary>The size of the outstanding writes in bytes.</summary>
@@ -44,7 +44,7 @@ internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind own
         _count--;
         BytesInFlight -= place.Length;
         Invariant.Holds(_count >= 0 && BytesInFlight >= 0);
-        // Deleting a file that does not exist is no failure.
+        // Deleting a missing file is not an error.
         if (outcome != DiskOutcome.Done && !(kind == EffectKind.DiskDrop && outcome == DiskOutcome.Missing))
             Failure ??= Describe(kind, place, outcome);
         return true;
@@ -94,7 +94,7 @@ internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind own
         return ticket;
     }
 
-    /// <summary>Makes room at the end, by removing ended requests or by growing the array.</summary>
+    /// <summary>Frees slots at the end of the array, by removing completed requests or by growing it.</summary>
     private void MakeRoom()
     {
         var open = _open;

@@ -3,16 +3,16 @@ namespace Quorate.Kernel.Storage;
 /// <summary>Issues tickets. The top byte names the component that asked, so that the server can pass the completion to it.</summary>
 internal sealed class DiskTickets
 {
-    /// <summary>The owner of the reads of recovery, whatever kind of file it reads, and later of a received snapshot.</summary>
+    /// <summary>The ticket owner for all recovery requests, and for reading back a received snapshot.</summary>
     public const DiskFileKind Recovery = (DiskFileKind)0xff;
 
-    /// <summary>The owner of the reads of a <see cref="JournalReader"/>.</summary>
+    /// <summary>The ticket owner for <see cref="JournalReader"/> reads.</summary>
     public const DiskFileKind CatchUp = (DiskFileKind)0xfe;
 
-    /// <summary>The owner of the reads of a <see cref="SnapshotSource"/>.</summary>
+    /// <summary>The ticket owner for <see cref="SnapshotSource"/> reads.</summary>
     public const DiskFileKind SnapshotSource = (DiskFileKind)0xfd;
 
-    /// <summary>The owner of the requests of a <see cref="SnapshotReceiver"/>.</summary>
+    /// <summary>The ticket owner for <see cref="SnapshotReceiver"/> requests.</summary>
     public const DiskFileKind SnapshotReceiver = (DiskFileKind)0xfc;
 
     /// <summary>The owner of the requests that set a rejected import aside.</summary>

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Storage;
 
 /// <summary>The ids of an ensemble that takes over from ZooKeeper (docs/design/takeover.md#identity-after-a-takeover).</summary>
 /// <remarks>
-/// The provisional id follows from the server ids, so many ensembles share it. The final id replaces its upper 40 bits, which are all set,
-/// by random ones. The lower bits tell a late member which ensembles can be its own.
+/// The provisional id is derived from the server ids, so many clusters share it. Its upper 40 bits are all set, and the final id replaces
+/// them with random bits. The unchanged lower bits let a late member recognize which clusters could be its own.
 /// </remarks>
 internal static class EnsembleId
 {

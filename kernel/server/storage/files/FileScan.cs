@@ -70,7 +70,7 @@ internal sealed class FileScan(DiskTickets tickets)
         var target = _buffer;
         if (buffered + bytes > _buffer.Length)
         {
-            // Room for two reads, or for the rest of the file if that is less. A longer record gets the room that it needs.
+            // Allocate enough for two reads, or for the rest of the file if that is less. The buffer grows further for a longer record.
             var wanted = Math.Min(2 * ReadBytes, buffered + _length - _readTo);
             target = new byte[Math.Max(buffered + bytes, Math.Max(wanted, 2 * _buffer.Length))];
         }

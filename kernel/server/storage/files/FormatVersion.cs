@@ -3,15 +3,15 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The versions of all files and of all frames between members (docs/design/storage.md#format-versions).</summary>
 internal static class FormatVersion
 {
-    /// <summary>The oldest version of folders and members that this program accepts. It can restore older backups.</summary>
+    /// <summary>The oldest format version accepted in data directories and from peers. Older backups can still be restored.</summary>
     public const uint First = 8;
 
     /// <summary>The newest version that this program reads and writes.</summary>
     public const uint Newest = First;
 
     /// <summary>
-    /// A version with the layouts of <see cref="Newest"/> that no release has. Tests and seeds upgrade to it, by giving their servers
-    /// this <see cref="Settings.NewestFormat"/>.
+    /// A test-only version with the same layouts as <see cref="Newest"/>. Tests and simulations upgrade to it by setting
+    /// <see cref="Settings.NewestFormat"/>.
     /// </summary>
     public const uint ForTests = Newest + 1;
 }

@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Storage;
 
 /// <summary>Content whose checksums match, but which only a faulty writer or a forger produces.</summary>
 /// <remarks>
-/// It ends the loading of a state, which is then discarded. The reader of each format turns it into a refusal
+/// It aborts loading, and the partial state is discarded. Each format's reader catches it and rejects the input
 /// (docs/design/storage.md#invalid-content).
 /// </remarks>
 /// <param name="flaw">What is wrong, as a clause without a full stop.</param>

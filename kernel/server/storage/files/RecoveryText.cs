@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The texts of recovery for operators: the file, the offset, the error, and what to do.</summary>
+/// <summary>Recovery messages for operators. They give the file, the offset, the error and the remedy.</summary>
 /// <remarks>All numbers in these texts are positive, so they look the same in every culture.</remarks>
 internal static class RecoveryText
 {

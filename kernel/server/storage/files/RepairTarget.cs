@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>
-/// What a member of an ensemble has to hold again after its journal was corrupted. It may have acknowledged entries that it has lost, so
-/// until then its votes and acknowledgements count only with restrictions (docs/design.md#corrupt-members).
+/// The log position that a member must reach again after journal corruption. It may have lost entries that it acknowledged, so until then
+/// its votes and acknowledgements are restricted (docs/design.md#corrupt-members).
 /// </summary>
 /// <remarks>
 /// With a known repair target, the member votes as if the target were its last entry, and starts no election. It is repaired when its
@@ -27,7 +27,7 @@ internal readonly record struct RepairTarget(LogPosition Position, bool IsUnknow
     /// <summary>Returns the repair target of a member that may have acknowledged everything up to a position.</summary>
     public static RepairTarget Until(in LogPosition mark) => mark.Index == LogIndex.Zero ? None : new(mark, false);
 
-    /// <summary>Returns whether a log with this end reaches the repair target; never if that is unknown.</summary>
+    /// <summary>Returns whether a log that ends at this position reaches the repair target. Always false for an unknown target.</summary>
     public bool IsReachedAt(in LogPosition end) => !IsUnknown && !Position.IsNewerThan(end);
 
     /// <summary>Returns the target that satisfies both: the later one, or an unknown one.</summary>

@@ -29,7 +29,7 @@ internal static class SealedBlock
     private const int LengthAt = 12;
     private const int ChecksumAt = 16;
 
-    /// <summary>Returns the bytes of a block, as far as the file has them.</summary>
+    /// <summary>Returns a block's bytes, or fewer if the file is too short.</summary>
     public static ReadOnlySpan<byte> At(ReadOnlySpan<byte> file, int offset, int length) =>
         offset >= file.Length ? default : file.Slice(offset, Math.Min(length, file.Length - offset));
 

@@ -100,7 +100,7 @@ internal sealed partial class Journal
         }
     }
 
-    /// <summary>The room that is left in the open segment, in bytes. A host reserves it on the disk.</summary>
+    /// <summary>The unused space in the open segment, in bytes. The host preallocates it on disk.</summary>
     public long ReservedBytes => _segmentIsOpen ? Math.Max(0, _segmentBytes - _offset) : 0;
 
     /// <summary>The initial value of the header checksums of this member's records.</summary>
@@ -225,7 +225,7 @@ internal sealed partial class Journal
         DropOldest(effects);
     }
 
-    /// <summary>Counts the segments that begin after an entry and were ended less than half full, as by a start.</summary>
+    /// <summary>Counts the segments that begin after an index and were closed less than half full, for example by a restart.</summary>
     public int ShortSegmentsAfter(LogIndex index)
     {
         var count = 0;
@@ -324,7 +324,7 @@ internal sealed partial class Journal
     {
         _nextSegmentMark = now + MarkInterval;
         if (Marked == Flushed)
-            return;   // after a pause, the tail mark says the same
+            return;   // the tail mark already records this position
         var mark = new TailMarkState(++_segmentMarks, Flushed, _namedSegment);
         Span<byte> slot = stackalloc byte[TailMarkState.SlotBytes];
         mark.Write(slot);
@@ -345,8 +345,8 @@ internal sealed partial class Journal
         }
     }
 
-    // One at a time, so that no truncated record outlives the header that supersedes it. And not during a write, which could create the
-    // file again.
+    // Delete one segment at a time, so that no truncated record outlives the header that supersedes it. Never delete during a write, which
+    // could recreate the file.
     private void DropOldest(Effects effects)
     {
         if (_drops.IsIdle && _batch.IsIdle && _obsolete.TryDequeue(out var number))

@@ -1,9 +1,9 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The entries of a portion in order, as views over the bytes that were read.</summary>
+/// <summary>Enumerates the entries returned by one journal read, as views over the read buffer.</summary>
 /// <remarks>
-/// An entry counts as read when the next one is requested. A caller without room for an entry stops calling, and the next portion begins
-/// with that entry.
+/// An entry is consumed only when the next one is requested. A caller that has no space for an entry can simply stop, and the next read
+/// begins with that entry.
 /// </remarks>
 /// <param name="reader">The reader; null in an empty portion.</param>
 /// <param name="bytes">The bytes at the reader's position.</param>

@@ -101,7 +101,7 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         return JournalReadResult.NeedsMore;
     }
 
-    /// <summary>Checks the record at the front of the bytes from the present position.</summary>
+    /// <summary>Validates the first record in the buffer, which must start at the reader's current position.</summary>
     public RecordCheck CheckRecord(ReadOnlySpan<byte> bytes, out JournalEntry entry)
     {
         entry = default;

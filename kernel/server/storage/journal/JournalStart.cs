@@ -10,7 +10,7 @@ internal readonly record struct SegmentSpan(ulong Number, LogPosition Before, lo
 /// <param name="Last">The position of the last entry, which has been flushed.</param>
 /// <param name="VerifiedAfter">The entry after which recovery has verified that the records belong to the log.</param>
 /// <param name="NewestSegment">The number of the newest segment that may have had records; 0 if there is none.</param>
-/// <param name="NextSegment">The number of the next segment. No record has had it.</param>
+/// <param name="NextSegment">The number of the next segment. No record has ever been written under this number.</param>
 /// <param name="Segments">The existing segments, sorted by number.</param>
 /// <param name="Mark">The tail mark.</param>
 internal sealed record JournalStart(

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>What the first two pages of a segment say together.</summary>
+/// <summary>A segment's header and flush mark, merged from the two preamble pages.</summary>
 /// <param name="Condition">The condition of the header: valid if either copy is.</param>
 /// <param name="Version">The format version of the header.</param>
 /// <param name="Header">The header; meaningful only if it is valid.</param>

@@ -51,7 +51,7 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
         return BlockCondition.Valid;
     }
 
-    /// <summary>Returns the bytes of a slot, as far as the file has them.</summary>
+    /// <summary>Returns a slot's bytes, or fewer if the file is too short.</summary>
     public static ReadOnlySpan<byte> Slot(ReadOnlySpan<byte> file, int slot) => SealedBlock.At(file, slot * SlotDistance, SlotBytes);
 
     private void WriteSlot(DiskRequests disk, Effects effects)
@@ -65,11 +65,19 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
 
 /// <summary>A file that records what the segments cannot show: which is the newest, and that its last batch was flushed.</summary>
 /// <remarks>
-/// A mark names each segment before it gets a record, so that recovery notices if the file is lost. Recovery writes the first mark before
-/// the superblock counts a start, so it also notices if the mark is lost (docs/design/storage.md#lost-targets).
-/// While the journal is busy, the flush marks of later records and of the segment cover the earlier batches. Only the last batch before a
-/// pause has no successor, so a corrupt record in it would look like a torn write (docs/design.md#torn-tail-or-corruption). A tail mark is
-/// therefore also written when the journal is idle. Marks alternate between two slots, so a torn mark leaves the previous one intact.
+/// Recovery may drop a torn tail, but must never silently drop a flushed entry. Under load, later flush marks prove that earlier batches
+/// were flushed. Nothing follows the last batch before an idle period, so without this file:
+/// 1. Entry 10 is flushed and acknowledged, and the journal goes idle.
+/// 2. Hours later, its sector goes bad and the member restarts.
+/// 3. No mark covers entry 10, so recovery drops it as a torn write. The member may now vote for a candidate that lacks it.
+/// A mark is therefore written when the journal goes idle (docs/design.md#torn-tail-or-corruption). It must cover only completed flushes,
+/// or an ordinary torn write would look like corruption.
+/// <para>
+/// Losing the newest segment file would also leave a shorter log that looks intact, so a mark names each segment before it gets a record.
+/// Recovery writes the first mark before the superblock counts a start, so it detects the loss of this file too
+/// (docs/design/storage.md#lost-targets). Marks alternate between two slots, so a torn mark leaves the previous one intact.
+/// Guarded by ExhaustiveRecoveryTests, and the planted bugs LastFlushedEntryCutAsTorn and RecordsBeforeSegmentNamed.
+/// </para>
 /// </remarks>
 internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
 {

@@ -19,7 +19,7 @@ internal sealed record SuperblockSlotReport(int Slot, BlockCondition Condition, 
 /// <param name="Segment">The newest segment that may have records.</param>
 internal sealed record TailMarkSlotReport(int Slot, BlockCondition Condition, ulong Sequence, LogPosition Position, ulong Segment);
 
-/// <summary>One record of a journal segment, or a range of bytes that is no record.</summary>
+/// <summary>A record in a journal segment, or a byte range that does not parse as a record.</summary>
 /// <param name="Offset">The offset in the file.</param>
 /// <param name="Bytes">The length in bytes, including header and padding.</param>
 /// <param name="Condition">Valid for an intact record that continues the one before it. Corrupt for anything else but zeros.</param>

@@ -13,7 +13,7 @@ internal sealed class ExpectedEnd(LogPosition snapshot)
     /// <summary>The highest index that any flush mark covers.</summary>
     public LogIndex Flushed { get; private set; } = snapshot.Index;
 
-    /// <summary>An entry whose record belongs to another history than the snapshot or a flush mark; null if there is none.</summary>
+    /// <summary>The first entry whose term or chain value conflicts with the snapshot or a flush mark; null if there is none.</summary>
     public LogIndex? ContradictedAt { get; private set; }
 
     /// <summary>Adds a position that had been flushed. Call this before the first record.</summary>

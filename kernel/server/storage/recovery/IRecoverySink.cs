@@ -11,12 +11,12 @@ internal interface IRecoverySink : ISnapshotContent
     void Superblock(SuperblockState state);
 
     /// <summary>
-    /// Whether, according to the newest membership, no other member needs to hold what is missing here. Corruption is then refused.
-    /// Otherwise the intact part is kept, and the member is under repair until it has the rest again (docs/design.md#corrupt-members).
+    /// Whether the newest membership makes this member the only voter, so that no peer is sure to have its entries. Corruption then fails
+    /// the start. Otherwise the intact part is kept, and the member is repaired from the others (docs/design.md#corrupt-members).
     /// </summary>
     bool IsAlone { get; }
 
-    /// <summary>Whether the delivery begins as early as it can: with the first entry of the log, or with the oldest snapshot.</summary>
+    /// <summary>Whether to replay from the earliest available point: the first log entry, or else the oldest snapshot.</summary>
     bool NeedsHistory => false;
 
     /// <summary>Whether the snapshot is read. Otherwise only the entries after it are delivered.</summary>
@@ -25,15 +25,19 @@ internal interface IRecoverySink : ISnapshotContent
     /// <summary>Whether a journal that begins with the first entry is delivered although all snapshots are lost.</summary>
     bool Salvages => false;
 
-    /// <summary>Discards everything received of a corrupt snapshot. An older one may follow, beginning with its header.</summary>
+    /// <summary>
+    /// Discards the data received so far from a corrupt snapshot. An older snapshot may follow, beginning with its header.
+    /// </summary>
     void SnapshotLost();
 
-    /// <summary>Sees each intact record that may belong to the log, also if corruption keeps it from being delivered as an entry.</summary>
+    /// <summary>
+    /// Receives each intact record that may belong to the log, even if earlier corruption prevents its delivery as an entry.
+    /// </summary>
     void Record(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
     }
 
     /// <summary>Receives the next entry of the log.</summary>
-    /// <exception cref="InvalidContentException">The entry cannot be applied. The folder is then refused.</exception>
+    /// <exception cref="InvalidContentException">The entry cannot be applied. Recovery then fails.</exception>
     void Entry(in JournalEntry entry, ReadOnlySpan<byte> body);
 }

@@ -1,11 +1,11 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The status of a journal record, or of a range of bytes that is no record, in the context of the whole journal.</summary>
+/// <summary>The status of a journal record or an unparsable byte range, in the context of the whole journal.</summary>
 internal enum RecordStatus : byte
 {
     /// <summary>Part of the log.</summary>
     Valid,
-    /// <summary>Replaced by a later segment or an installed snapshot. It is evidence of nothing.</summary>
+    /// <summary>Replaced by a later segment or an installed snapshot. Recovery ignores it.</summary>
     Superseded,
     /// <summary>Incomplete, and after everything that a flush mark covers. The next start removes it.</summary>
     Torn,

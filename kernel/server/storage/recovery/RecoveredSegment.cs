@@ -26,7 +26,7 @@ internal sealed class RecoveredSegment(ulong number, long length, SegmentPreambl
 /// <param name="Offset">The offset in its file.</param>
 internal readonly record struct TornTail(ulong Segment, long Offset);
 
-/// <summary>The position at which the log ends although it had continued.</summary>
+/// <summary>The point at which corruption cuts the log short.</summary>
 /// <param name="Segment">The segment in which the missing entry should be.</param>
 /// <param name="Offset">The offset in its file.</param>
 /// <param name="LastGood">The last entry before the corruption.</param>

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The conclusion after everything has been read. It is made durable before the result is reported.</summary>
+/// <summary>The last phase of recovery: decides the outcome, and makes it durable before reporting it.</summary>
 internal sealed partial class Recovery
 {
     private static readonly DiskFile SuperblockFile = new(DiskFileKind.Superblock, 0);
@@ -39,7 +39,7 @@ internal sealed partial class Recovery
             SetRepairTarget();
         else if (_image!.State.RepairTarget.IsReachedAt(_journal.Last))
             _image = _image with { State = _image.State with { RepairTarget = RepairTarget.None } };
-        // Such a repair may end without a write to the journal, and the next start must not find the same loss.
+        // Open an empty segment, so that the next start does not report the same loss. The repair may never write to the journal.
         if (Corruption is { ExpectedEnd: null } && !_snapshotIsLost)
             _emptySegment = new(NextSegmentNumber, _image!.State.DiskId, End);
         if (_isRewritten)
@@ -47,7 +47,7 @@ internal sealed partial class Recovery
         WriteConclusion(effects);
     }
 
-    // An unfinished repair proves other members, even if the entries that added them have been set aside.
+    // An unfinished repair proves that other members exist, even if the entries that added them have been set aside.
     private bool IsAlone => sink.IsAlone && _image!.State.RepairTarget.IsReachedAt(_journal!.Last);
 
     /// <summary>The end of the log without the corruption; null if it is unknown.</summary>
@@ -61,7 +61,7 @@ internal sealed partial class Recovery
         }
     }
 
-    // All files are set aside, so that the copy is a data folder of its own. A start that finds the same corruption again adds nothing.
+    // Set all files aside, so that the copy is a complete data directory. A restart that finds the same corruption adds nothing.
     private bool TryPrepareSetAside()
     {
         if (_hasTailMark)

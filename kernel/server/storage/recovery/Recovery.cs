@@ -10,8 +10,8 @@ internal enum RecoveryResult : byte
     /// <summary>The member has its whole state.</summary>
     Recovered,
     /// <summary>
-    /// The member has the intact part of its state; a copy of the corrupt folder was set aside. It is under repair until it
-    /// holds everything again that it may have acknowledged. Only in an ensemble of several members.
+    /// The intact part of the state was recovered, and a copy of the corrupt directory was set aside. The member is under repair until it
+    /// regains every entry that it may have acknowledged. This happens only in a cluster of several members.
     /// </summary>
     Corrupt,
     /// <summary>The folder must not be used as it is. <see cref="Recovery.Refusal"/> has the reason. Nothing was changed.</summary>
@@ -24,23 +24,29 @@ internal enum RecoveryResult : byte
 /// <param name="Commit">The last entry that is known to be committed. In an ensemble of one, all entries are.</param>
 /// <param name="Journal">The start of the journal.</param>
 /// <param name="Snapshots">The snapshot files that are kept.</param>
-/// <param name="NextSnapshot">The number of the next snapshot. No snapshot has had it.</param>
+/// <param name="NextSnapshot">The next unused snapshot number.</param>
 /// <param name="Notes">Notes for operators, such as a torn tail or a corrupt snapshot that was not needed.</param>
 internal sealed record RecoveredFolder(
     SuperblockImage Superblock, LogPosition Last, LogIndex Commit, JournalStart Journal,
     IReadOnlyList<SnapshotSpan> Snapshots, ulong NextSnapshot, IReadOnlyList<string> Notes);
 
-/// <summary>Reads a data folder at a start: superblock, tail mark, snapshot, journal. Then it makes the result durable.</summary>
+/// <summary>Reads a data directory at startup (superblock, tail mark, snapshot, journal), and makes the result durable.</summary>
 /// <remarks>
-/// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. The
-/// superblock, the tail mark and the newest segment are therefore flushed before anything relies on them. Older segments were flushed
-/// before the next one began. Files are deleted only after the conclusion: unused segments, incomplete snapshots, and what an installed
-/// snapshot has replaced. A refusal changes nothing. A read that fails is not corruption, but a refusal if the data is needed.
+/// Everything that recovery reports must be durable, because consensus treats the whole recovered log as flushed. Otherwise:
+/// 1. The process is killed after it writes entry 10, but before the flush.
+/// 2. The next process reads the entry from the page cache and acknowledges it. The leader commits it.
+/// 3. A power failure erases the entry here, which leaves a committed entry on a minority.
+/// The superblock, the tail mark and the newest segment are therefore flushed before anything relies on them. Older segments were flushed
+/// before their successors were opened. Planted bug: RecoverySkipsFlush.
 /// <para>
-/// In an ensemble of one, corruption is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
-/// folder is set aside (docs/design/storage.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other
-/// members. That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the corruption first, and
-/// the member is under repair until it is complete, however often it restarts (docs/design.md#corrupt-members).
+/// Leftovers are deleted last: unused segments, incomplete snapshots, and files replaced by an installed snapshot. A rejected directory is
+/// left unchanged. A read error is not treated as corruption, but fails the start if the data is needed.
+/// </para>
+/// <para>
+/// In a single-member cluster, corruption fails the start, since the operator may have a copy of the lost data. In a larger cluster, a copy
+/// of the directory is set aside (docs/design/storage.md#files-set-aside). The directory is then cut back to its intact part and repaired
+/// from the other members. That destroys the evidence of how far the log had been flushed, so both superblock slots record the repair
+/// target first, and the repair survives restarts (docs/design.md#corrupt-members).
 /// </para>
 /// </remarks>
 internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, uint newestFormat = FormatVersion.Newest)
@@ -90,14 +96,14 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     private JournalRecovery? _journal;
     private RecoveredSegment? _segment;   // the segment that is being read
     private bool _isRewritten;      // the superblock has changed
-    private bool _snapshotIsLost;   // a server gets no entries then, since they would not follow a state
+    private bool _snapshotIsLost;   // if so, a server gets no entries, since there is no state to apply them to
     private bool _isCorrupt;
     private LogIndex? _gapAfter;    // where an earlier attempt to read the history has ended
 
     /// <summary>The result so far.</summary>
     public RecoveryResult Result { get; private set; }
 
-    /// <summary>Why the folder is refused: the file, the offset, and what to do.</summary>
+    /// <summary>Why the data directory was rejected: the file, the offset, and the remedy.</summary>
     public string? Refusal { get; private set; }
 
     /// <summary>The corruption in the log, if there is any.</summary>
@@ -312,7 +318,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
             Refuse(_hasSuperblock ? RecoveryText.SuperblockLost : RecoveryText.SuperblockMissing);
     }
 
-    /// <summary>Whether there is no more than an interrupted first start leaves behind.</summary>
+    /// <summary>Whether the directory contains at most the leftovers of an interrupted first start.</summary>
     private bool IsUnused => _journals.Count == 0 && _snapshots.Count == 0 && _mark.Sequence <= TailMarkState.First.Sequence;
 
     private void WriteFirstMark(Effects effects)
@@ -322,7 +328,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         Invariant.Holds(_mark == TailMarkState.First);
     }
 
-    // Otherwise a power failure could tear the slot that was read, together with the other one, which is overwritten next.
+    // Flush the slot that was read before the other is overwritten. Otherwise a power failure could tear both.
     private void FlushSlots(Effects effects)
     {
         _step = Step.FlushSlots;

@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>
-/// The copies that recovery has made of a corrupt folder. They are deleted only when the member durably holds a state of the same history
-/// that contains all they held (docs/design/storage.md#files-set-aside).
+/// The copies that recovery makes of a corrupt data directory's files. They are deleted only when the member durably holds all their
+/// entries again, in the same history (docs/design/storage.md#files-set-aside).
 /// </summary>
 /// <remarks>The manifest names the member and the last entry of the copies. It is written before them, and deleted after them.</remarks>
 internal sealed class SetAsideFiles(DiskTickets tickets)
@@ -29,7 +29,7 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
 
     public bool HasCopyOf(DiskFile file) => _originals.Contains(file);
 
-    /// <summary>Returns the highest number of a kind of file that has a copy; 0 if there is none. A new file must not reuse it.</summary>
+    /// <summary>Returns the highest file number of this kind among the copies; 0 if there is none. New files must not reuse it.</summary>
     public ulong LastNumberOf(DiskFileKind kind)
     {
         var last = 0UL;
@@ -45,7 +45,7 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
         _originals.Add(copy.ToOriginal());
     }
 
-    /// <summary>Reads the manifest. It counts only for the member that wrote it.</summary>
+    /// <summary>Reads the manifest. A manifest written by another member is ignored.</summary>
     public void ReadManifest(ReadOnlySpan<byte> file, ulong diskId)
     {
         if (SealedBlock.Read(file, Magic, out var payload) != BlockCondition.Valid || payload.Length < PayloadBytes)
@@ -56,8 +56,8 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     }
 
     /// <summary>
-    /// Returns whether the files of a corrupt folder may join the copies. There is one set, which belongs to one repair. The superblock is
-    /// copied last, so a set without it was interrupted.
+    /// Returns whether more files may be set aside. There is only one set of copies, and it belongs to a single repair. The superblock is
+    /// copied last, so a set without it was interrupted and may be completed.
     /// </summary>
     /// <param name="isUnderRepair">Whether the superblock has a repair target from an earlier start.</param>
     /// <param name="hasNewFiles">Whether the folder has files without a copy.</param>
@@ -74,7 +74,7 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     /// <param name="end">The last entry of these files; null if it is unknown.</param>
     public byte[] Extend(ulong diskId, LogPosition? end)
     {
-        // Of two entries, only one of the same term is known to contain the other.
+        // The later entry's history is known to include the earlier entry only if both have the same term.
         if (IsEmpty)
             End = end;
         else if (End is { } former && end is { } added && former.Term == added.Term)

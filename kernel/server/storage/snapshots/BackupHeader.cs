@@ -32,7 +32,7 @@ internal sealed record BackupHeader
     /// <summary>Whether the member knew that it had lost acknowledged entries.</summary>
     public bool LacksAcknowledged { get; init; }
 
-    /// <summary>Whether the operator has chosen the state by its zxid. Such a backup is never confirmed.</summary>
+    /// <summary>Whether this is a point-in-time backup at a zxid chosen by the operator. Such a backup is never confirmed.</summary>
     public bool IsEarlier { get; init; }
 
     public required SnapshotPointer Snapshot { get; init; }

@@ -6,7 +6,7 @@ internal readonly record struct SnapshotSpan(ulong Number, long Bytes);
 /// <summary>Keeps the snapshot files. Deletes a file when the superblock no longer names it and no read is under way.</summary>
 /// <param name="tickets">Issues the tickets.</param>
 /// <param name="present">The existing snapshots.</param>
-/// <param name="next">The number of the next snapshot. No snapshot has had it.</param>
+/// <param name="next">The next unused snapshot number.</param>
 internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpan> present, ulong next)
 {
     private readonly DiskRequests _disk = new(tickets, DiskFileKind.Snapshot);

@@ -16,9 +16,9 @@ internal enum SnapshotProgress : byte
 }
 
 /// <summary>Writes chunks to a new snapshot file, which ends up durable or deleted. One snapshot at a time.</summary>
-/// <param name="bytesInFlightLimit">The size of outstanding writes from which on <see cref="IsFull"/> is set.</param>
+/// <param name="bytesInFlightLimit">The outstanding write bytes at which <see cref="IsFull"/> becomes true.</param>
 /// <param name="tickets">Issues the tickets.</param>
-/// <param name="owner">The owner of the tickets, by which completions find their way back.</param>
+/// <param name="owner">The ticket owner, which routes completions back to this component.</param>
 internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTickets tickets, DiskFileKind owner)
 {
     private DiskRequests _disk = new(tickets, owner);
@@ -34,16 +34,16 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
     /// <summary>Why the snapshot was abandoned; null if it was not.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>The size of the complete chunks: the offset of the present chunk, and at the end the size of the file.</summary>
+    /// <summary>The total size of the complete chunks. This is the current chunk's offset, and finally the file size.</summary>
     public long Bytes => _offset + ChunkStart;
 
-    /// <summary>Whether so many bytes wait for the disk that the next ones should come later.</summary>
+    /// <summary>Whether the write backlog has reached its limit, so that the producer should pause.</summary>
     public bool IsFull => _disk.BytesInFlight + ChunkStart >= bytesInFlightLimit;
 
     /// <summary>Whether another snapshot may begin.</summary>
     public bool Idle => Progress is not (SnapshotProgress.Writing or SnapshotProgress.Flushing) && _disk.IsIdle;
 
-    /// <summary>The complete chunks that are not submitted yet, and the beginning of the present one.</summary>
+    /// <summary>The complete chunks that are not submitted yet, followed by the partial current chunk.</summary>
     protected Arena Chunks { get; } = new(initial: 4096, kept: 8 << 20);
 
     /// <summary>Where the present chunk begins in <see cref="Chunks"/>.</summary>
@@ -57,7 +57,7 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
         if (ChunkStart == 0)
             return;
         _disk.Write(effects, _file, _offset, Chunks[new(0, ChunkStart)]);
-        // The file is also flushed every 4 MiB, because the journal would wait for a flush of the whole file.
+        // Also flush every 4 MiB. One large flush at the end would stall the journal if it shares the disk.
         if (Progress == SnapshotProgress.Flushing || Bytes >> 22 > _offset >> 22)
             _disk.Flush(effects, _file);
         var rest = Progress == SnapshotProgress.Flushing ? [] : PresentChunk;

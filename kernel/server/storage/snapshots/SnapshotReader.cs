@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The result of reading a part of a snapshot.</summary>
 internal enum SnapshotReadResult : byte
 {
-    /// <summary>The window is used up. More must be read.</summary>
+    /// <summary>The buffered bytes are used up. More must be read.</summary>
     NeedsMore,
     /// <summary>The whole snapshot was delivered and verified.</summary>
     Complete,

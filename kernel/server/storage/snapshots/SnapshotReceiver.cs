@@ -15,18 +15,20 @@ internal enum SnapshotReceiveResult : byte
 
 /// <summary>Receives another member's snapshot in portions: verifies them, loads the content, and writes it to a new file.</summary>
 /// <remarks>
-/// Each chunk is verified when it is complete, then delivered and written with this member's snapshot number in its header. Only the
-/// present chunk is in memory. A portion that does not fit leaves the received bytes unchanged. Duplicate and late portions are normal, and
-/// if each of them reset the present chunk, two overlapping series of portions would never end. Snapshots of different members differ, even
-/// of the same state. With another sender, the transfer therefore begins again at the start.
+/// Each complete chunk is verified, delivered, and written with this member's snapshot number in its header. Only the current chunk is kept
+/// in memory. Out-of-order portions are ignored: duplicates and late portions are normal, and if they reset the current chunk, two
+/// overlapping retransmissions could prevent progress forever. Members' snapshot files differ even for the same state, so a transfer
+/// restarts from the beginning when the sender changes.
 /// </remarks>
-/// <param name="bytesInFlightLimit">The size of outstanding writes from which on <see cref="SnapshotOutput.IsFull"/> is set.</param>
+/// <param name="bytesInFlightLimit">The outstanding write bytes at which <see cref="SnapshotOutput.IsFull"/> becomes true.</param>
 /// <param name="chunkBytesLimit">The maximum size of a chunk, which has to fit into memory.</param>
 /// <param name="tickets">Issues the tickets.</param>
 internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLimit, DiskTickets tickets)
     : SnapshotOutput(bytesInFlightLimit, tickets, DiskTickets.SnapshotReceiver)
 {
-    /// <summary>How often a chunk may arrive corrupted. If it is more often, the network is not the cause.</summary>
+    /// <summary>
+    /// How many times a chunk may arrive corrupted before the transfer is abandoned, since the network is then not the cause.
+    /// </summary>
     public const int CorruptedMax = 3;
 
     private SnapshotChecks? _checks;
