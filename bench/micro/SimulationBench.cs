@@ -4,7 +4,6 @@ using Quorate.Simulation;
 namespace Quorate.Bench;
 
 /// <summary>Runs whole simulated worlds with all checkers on one core: a storm, and an ordinary hour.</summary>
-/// <remarks>The verb <c>simulation</c> measures the same over several seeds, with events and bytes.</remarks>
 public class SimulationBench
 {
     private ulong _seed;

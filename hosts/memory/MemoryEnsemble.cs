@@ -8,8 +8,7 @@ namespace Quorate.Hosts.Memory;
 /// </summary>
 /// <remarks>
 /// This class is thread-safe; calls are serialized. Messages between members are delivered immediately and in order, except across a
-/// <see cref="Partition"/>. Individual members can be paused, killed and restarted. Disks outlive the cluster, so you can restart it by
-/// starting a new cluster with the same disks.
+/// <see cref="Partition"/>. Individual members can be paused, killed and restarted.
 /// </remarks>
 public sealed class MemoryEnsemble : IDisposable
 {
@@ -96,8 +95,8 @@ public sealed class MemoryEnsemble : IDisposable
     internal event Action<ServerId, ServerId, byte[]>? FrameArrives;
 
     /// <summary>
-    /// Starts an additional server, with an empty disk unless one was supplied for its ID. It follows the cluster as a non-member until a
-    /// reconfiguration adds it. If <see cref="Settings.ReconfigEnabled"/> is set, it serves clients like an observer in the meantime.
+    /// Starts an additional server with an empty disk. It follows the cluster as a non-member until a reconfiguration adds it.
+    /// If <see cref="Settings.ReconfigEnabled"/> is set, it serves clients like an observer in the meantime.
     /// </summary>
     /// <exception cref="InvalidOperationException">The cluster has a single member, which does not accept peer connections.</exception>
     public MemoryMember Join()

@@ -49,7 +49,7 @@ public sealed record ServiceInstance
 
     /// <summary>
     /// Gets or initializes the zone, such as a data center, or <see langword="null"/> for none. Callers prefer instances in their own
-    /// <see cref="ServiceRegistry.Zone"/>.
+    /// <see cref="QuorateOptions.Zone"/>.
     /// </summary>
     public string? Zone { get; init; }
 

@@ -35,7 +35,7 @@ public sealed class ServiceView : IAsyncDisposable
     /// <summary>
     /// Gets the instances that may merely have lost contact with the cluster. Instances become suspects when more than a third disappear
     /// within a minute without draining. A suspect is dropped when it is ejected, when another instance registers its address, or after
-    /// <see cref="ServiceRegistry.SuspectTimeout"/>.
+    /// <see cref="QuorateOptions.SuspectTimeout"/>.
     /// </summary>
     public IReadOnlyList<ServiceInstance> Suspects => Lists.Suspects;
 

@@ -79,7 +79,7 @@ public sealed class ExceptionTests
         {
             if (op == OpCode.Delete)
                 Interlocked.Increment(ref writes);
-            return op == OpCode.Delete ? [1, 2, 3] : ScriptedServer.Reply(xid).ToArray();   // null: the client reconnects
+            return op == OpCode.Delete ? [1, 2, 3] : ScriptedServer.Reply(xid).ToArray();   // a malformed reply forces a reconnect
         };
         await using var client =
             await QuorateSession.ConnectAsync(new QuorateOptions { ConnectionString = "played", Transport = deletes }, Cancel);
