@@ -108,7 +108,7 @@ public sealed class DiskFullTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_full_device_stops_the_server_with_a_reason_and_prevents_a_start_until_there_is_space()
+    public async Task A_full_device_stops_the_server_with_a_reason_and_loses_no_acknowledged_write()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);

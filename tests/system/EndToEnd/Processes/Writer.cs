@@ -10,7 +10,6 @@ namespace Quorate.Tests.EndToEnd.Processes;
 internal sealed class Writer(string root, int timeout, Random random)
 {
     private const int NodeExists = -110;
-    private const int NoNode = -101;
 
     private readonly SortedSet<string> _nodes = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _ephemerals = new(StringComparer.Ordinal);

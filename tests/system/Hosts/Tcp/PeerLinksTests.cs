@@ -85,7 +85,7 @@ public sealed class PeerLinksTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_member_that_returns_is_linked_again_within_a_second(byte victim)
+    public async Task A_member_that_returns_is_linked_again(byte victim)
     {
         // Reserve the ports, so that the operating system cannot reassign one before the restarted member binds it again.
         var (one, two) = (End(1, port: ServerProcess.FreePort()), End(2, port: ServerProcess.FreePort()));

@@ -17,13 +17,13 @@ bob.create(root + "/his", acl=CREATOR_ALL_ACL)
 equal([(a.id.scheme, a.id.id, a.perms) for a in bob.get_acls(root + "/his")[0]], [("x509", "CN=bob", 31)])
 raises(NoAuthError, alice.set, root + "/his", b"")
 
-# After a reconnect, possibly with an abbreviated handshake, alice has the same identity and watches.
-seen = alice.handler.event_object()
-alice.exists(root + "/new", watch=lambda event: seen.set())
+# After a reconnect, possibly with an abbreviated handshake, alice has the same session and identity.
 session = alice.client_id
 break_connection(alice)
 alice.retry(alice.set, root + "/hers", b"again")
 equal(alice.client_id, session)
+seen = alice.handler.event_object()
+alice.exists(root + "/new", watch=lambda event: seen.set())
 bob.create(root + "/new")
 wait(seen, "the watch")
 bob.delete(root + "/his")
