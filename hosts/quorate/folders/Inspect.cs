@@ -15,7 +15,7 @@ internal static class Inspect
         {
             Description = "Print every znode with its Stat. Very long paths are truncated, except with --json.",
         };
-        var records = ValueOption.Flag("--records", "Print every journal record, not just the last one in each segment.");
+        var records = ValueOption.Flag("--records", "Print every journal record, not just the last few in each segment.");
         var command = new Command("inspect", """
             Shows the contents of a stopped server's data directory.
 
