@@ -6,8 +6,7 @@ using Quorate.Simulation;
 namespace Quorate.PlantedBugs;
 
 /// <summary>
-/// The record of the seeds that reveal the planted bugs: <c>tests/planted-bugs/catches.txt</c>, with a line for each bug. The table in
-/// <c>simulation/docs/planted-bugs.md</c> is generated from it.
+/// The record of the seeds that reveal the planted bugs: <c>tests/planted-bugs/catches.txt</c>, with a line for each bug.
 /// </summary>
 internal static class CatchRecord
 {
@@ -22,15 +21,13 @@ internal static class CatchRecord
 
     private static string Catches => Path.Combine(Root, "tests", "planted-bugs", "catches.txt");
 
-    private static string PlantedBugs => Path.Combine(Root, "simulation", "docs", "planted-bugs.md");
-
     /// <summary>Returns all records in the order of the bugs, without bugs that no longer exist.</summary>
     public static List<Catch> Read() =>
         File.Exists(Catches)
             ? [.. File.ReadLines(Catches).Where(static line => Enum.IsDefined(typeof(Bug), line.Split(' ')[0])).Select(Parse)]
             : [];
 
-    /// <summary>Replaces the record of a bug and updates the table in the documentation.</summary>
+    /// <summary>Replaces the record of a bug.</summary>
     public static void Add(Catch caught)
     {
         lock (Gate)
@@ -40,14 +37,10 @@ internal static class CatchRecord
             all.Add(caught);
             all.Sort(static (a, b) => a.Bug.CompareTo(b.Bug));
             File.WriteAllText(Catches, $"{Heading}\n{string.Concat(all.Select(static line => Print(line) + "\n"))}");
-            var text = File.ReadAllText(PlantedBugs);
-            var start = text.IndexOf("| planted bug |", StringComparison.Ordinal);
-            var end = text.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
-            File.WriteAllText(PlantedBugs, text[..start] + Table(all) + text[end..]);
         }
     }
 
-    /// <summary>Returns the table for the documentation.</summary>
+    /// <summary>Formats the records as the Markdown table that <c>--table</c> prints.</summary>
     public static string Table(IReadOnlyList<Catch> all)
     {
         var text = new StringBuilder(TableHead);

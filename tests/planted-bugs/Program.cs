@@ -27,7 +27,7 @@ internal static class Program
     private static readonly Option<bool> Log = new("--log") { Description = "Prints the log of the last seed." };
     private static readonly Option<bool> Record = new("--record") { Description = "Records the seeds that reveal the bugs." };
     private static readonly Option<bool> Replay = new("--replay") { Description = "Runs these bugs, or all, at their recorded seeds." };
-    private static readonly Option<bool> Table = new("--table") { Description = "Prints the table of planted-bugs.md." };
+    private static readonly Option<bool> Table = new("--table") { Description = "Lists the bugs, with their checkers and worlds." };
 
     private static int Main(string[] arguments)
     {

@@ -43,21 +43,6 @@ public sealed partial class PlantedBugRecordTests
     public void No_scenario_makes_its_claim_in_a_comment() => Assert.All(
         Directory.GetFiles(ScenarioFolder), static file => Assert.DoesNotMatch("#.*Fails (with|if) ", File.ReadAllText(file)));
 
-    [Fact]
-    public void The_tables_of_scenarios_claim_only_what_the_files_claim()
-    {
-        var scenarios = Scenarios().ToList();
-        var rows = Lines("simulation/docs/scenarios.md").SkipWhile(static line => line != "## Scenarios from incidents")
-            .Where(static line => line.StartsWith('|')).Select(static line => line.Split('|')).ToList();
-        Assert.NotEmpty(rows);
-        Assert.Empty(
-            from cells in rows
-            from name in NamesIn(cells[^4])
-            from bug in NamesIn(cells[^2])
-            where !scenarios.Exists(it => it.Name.EndsWith(name, StringComparison.Ordinal) && it.Scenario.FailsWith.Contains(bug))
-            select $"{name}: {bug}");
-    }
-
     internal static IEnumerable<(string Name, Scenario Scenario)> Scenarios() => Directory.GetFiles(ScenarioFolder, "*.scenario")
         .Select(static file => (Path.GetFileNameWithoutExtension(file), ScenarioText.Parse(File.ReadAllText(file))));
 

@@ -51,16 +51,6 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
         Assert.Equal(planted, Recorded.Count);
     }
 
-    [Fact]
-    public async Task The_table_in_the_documents_equals_the_record()
-    {
-        var (code, table, errors) = await Run("--table");
-        Assert.True(code == 0, errors);
-        Assert.Contains(table.ReplaceLineEndings("\n"), await File.ReadAllTextAsync(
-            Path.Combine(Root.FullName, "simulation", "docs", "planted-bugs.md"), TestContext.Current.CancellationToken),
-            StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData("MissedCreationLost")]
     [InlineData("ReplayKeepsChildWatchOfDeletedZnode")]
