@@ -3,7 +3,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Followers that need entries from before the leader's memory, and full log buffers.</summary>
+/// <summary>Catch-up of followers that need entries the leader no longer has in memory, and behavior when a log buffer is full.</summary>
 public class CatchUpTests
 {
     private static readonly Limits Small = new()
@@ -89,7 +89,7 @@ public class CatchUpTests
         leader.JournalReads.Clear();
         leader.Step(() => leader.Raft.CatchUpFailed(new(3)));
         world.Settle();
-        Assert.Empty(leader.JournalReads);   // not at once
+        Assert.Empty(leader.JournalReads);   // the retry is not immediate
         world.Run(world.Settings.HeartbeatInterval * 2);
         Assert.NotEmpty(leader.JournalReads);
     }

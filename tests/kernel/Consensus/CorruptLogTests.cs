@@ -22,7 +22,7 @@ public class CorruptLogTests
         Assert.Contains("c", world[3].Applied);
     }
 
-    /// <summary>The journal can reach the disk before the superblock with its term, and be corrupted afterwards.</summary>
+    /// <summary>Entries of a new term can be flushed before the superblock records that term, and be corrupted afterwards.</summary>
     [Fact]
     public void A_corrupt_member_starts_in_the_term_of_the_entries_that_it_lost()
     {
@@ -80,7 +80,7 @@ public class CorruptLogTests
         world.ExpectAgreement();
     }
 
-    /// <summary>Otherwise a member without room would get the same frame at every round trip.</summary>
+    /// <summary>Otherwise a member whose log buffer is full would fetch the same frame on every round trip.</summary>
     [Fact]
     public void A_reply_that_restores_no_entry_is_not_followed_by_another_request_at_once()
     {
@@ -428,8 +428,8 @@ public class CorruptLogTests
     }
 
     /// <summary>
-    /// Creates members 1 and 3 with committed entries that member 2 has never seen. Then 1 and 3 lose entries from different places on, and
-    /// all members restart.
+    /// Members 1 and 3 commit entries that member 2 never sees. Then their logs are truncated at different indexes, and all members
+    /// restart.
     /// </summary>
     private static RaftWorld CorruptVoters(bool observerHasAll, int entries, Limits? limits)
     {

@@ -3,7 +3,9 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>The entry that leaves a single voter, which that voter's recovery takes for committed.</summary>
+/// <summary>
+/// A membership entry that leaves a single voter must never be overwritten: that voter's recovery treats it as committed.
+/// </summary>
 public class OnlyVoterTests
 {
     /// <summary>Figure 8 of the Raft paper: the entry is on a majority, and a candidate without it has an entry of a later term.</summary>

@@ -5,7 +5,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>How a member reacts to the message that its disk held more entries.</summary>
+/// <summary>
+/// How a member reacts to a notice that its disk is outdated, because it lacks entries that the member once acknowledged.
+/// </summary>
 public class OutdatedTests
 {
     private static AcknowledgedEntry Proved(RaftMember member, LogIndex index, Term term) =>
@@ -80,7 +82,7 @@ public class OutdatedTests
         }
     }
 
-    /// <summary>A clean stop can lose such entries if the setting differs between members.</summary>
+    /// <summary>A clean shutdown can lose such entries if members have different <c>FlushBeforeReply</c> settings.</summary>
     [Fact]
     public void Entries_acknowledged_before_their_flush_do_not_count_against_a_member()
     {
@@ -156,7 +158,7 @@ public class OutdatedTests
         world.AllowsFalsifiedDisk = true;
         world.Stop(1);
         world.Start(2, Emptied(world[2].Saved));
-        world.Start(3, Emptied(world[3].Saved));             // another one that lacks the entry, and votes
+        world.Start(3, Emptied(world[3].Saved));             // member 3 also lacks the entry, so it grants its vote
         world.StartElection(2);
         world[2].FinishDisk();
         world.DeliverOnce();

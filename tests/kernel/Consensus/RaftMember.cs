@@ -19,7 +19,7 @@ internal sealed class DiskWrite
     public (Term Term, ServerId Vote)? HardState { get; init; }
 }
 
-/// <summary>The data that survive a crash of the computer.</summary>
+/// <summary>The state that survives a machine crash.</summary>
 internal sealed class SavedDisk
 {
     public List<SavedEntry> Journal { get; } = [];
@@ -37,8 +37,8 @@ internal sealed class SavedDisk
 internal sealed record RaftSnapshot(LogPosition Position, WallTime Time, Membership Membership);
 
 /// <summary>
-/// A member with only consensus: the owner that <see cref="Raft"/> needs. Its disk completes writes in order and on request, and its state
-/// is the list of applied entries.
+/// A minimal member that hosts <see cref="Raft"/> without the rest of the server. Its disk completes writes in order when the test asks,
+/// and its state machine is the list of applied entries.
 /// </summary>
 internal sealed class RaftMember : IReplica, ITrace
 {
@@ -71,7 +71,7 @@ internal sealed class RaftMember : IReplica, ITrace
     /// <summary>The number of pending disk requests.</summary>
     public int DiskWaiting => _disk.Count;
 
-    /// <summary>Whether the disk completes nothing by itself.</summary>
+    /// <summary>Whether disk requests stay pending until the test calls <see cref="FinishDisk"/>.</summary>
     public bool IsDiskSlow { get; set; }
 
     /// <summary>Whether committed entries wait before they are applied.</summary>
@@ -111,7 +111,9 @@ internal sealed class RaftMember : IReplica, ITrace
         return taken;
     }
 
-    /// <summary>Runs one batch with one input: time, the input, its consequences, then messages and writes.</summary>
+    /// <summary>
+    /// Runs one batch: ticks, handles the input, applies committed entries, and then submits disk writes and sends messages.
+    /// </summary>
     public void Step(Action input)
     {
         Raft.Tick(Now, _effects);
@@ -135,7 +137,7 @@ internal sealed class RaftMember : IReplica, ITrace
             Raft.Receive(from, message, Now, _effects);
     });
 
-    /// <summary>Sends the end of the log, as at the start of a link.</summary>
+    /// <summary>Sends a Hello with the member's last log index, as on a new peer connection.</summary>
     public void Greet(ServerId to)
     {
         var end = new byte[sizeof(ulong)];
@@ -191,7 +193,7 @@ internal sealed class RaftMember : IReplica, ITrace
             if (!wanted)
                 return;
             meanwhile?.Invoke();
-            (Saved.Term, Saved.Vote) = (Raft.Term, Raft.VotedFor);   // a single superblock holds all of it
+            (Saved.Term, Saved.Vote) = (Raft.Term, Raft.VotedFor);   // one superblock write stores term, vote and snapshot
             Saved.Snapshot = snapshot;
             Saved.Journal.Clear();
             Saved.Commit = snapshot.Position.Index;

@@ -54,7 +54,7 @@ internal sealed class RaftWorld
     /// <summary>All entries that any member has committed.</summary>
     public IReadOnlyList<LogPosition> CommittedEntries => _committedEntries;
 
-    /// <summary>Whether a leader may lack committed entries, because its disk was changed.</summary>
+    /// <summary>Whether the test has tampered with a disk. This turns off the safety checks on new leaders.</summary>
     public bool AllowsFalsifiedDisk { get; set; }
 
     /// <summary>Receives all events, for scripts.</summary>
@@ -124,7 +124,7 @@ internal sealed class RaftWorld
     /// <summary>Holds back the frames of one direction until <see cref="Heal"/>.</summary>
     public void Hold(int from, int to) => _held.Add((new((byte)from), new((byte)to)));
 
-    /// <summary>Advances the time from deadline to deadline. Frames arrive and disks write at once.</summary>
+    /// <summary>Advances the time from deadline to deadline. Frames and disk writes have no latency.</summary>
     public void Run(TimeSpan span)
     {
         var end = Now + span;
@@ -156,7 +156,7 @@ internal sealed class RaftWorld
         return Leader;
     }
 
-    /// <summary>Makes a member win an election at once, by a request to start one.</summary>
+    /// <summary>Makes the given member the leader, by forcing it to campaign if another member wins first.</summary>
     public RaftMember Elect(int id)
     {
         for (var rounds = 0; !(HasLeader && Leader.Id.Value == id); rounds++)
@@ -171,7 +171,7 @@ internal sealed class RaftWorld
         return Elect();
     }
 
-    /// <summary>Makes a member start an election at once, as if a leader had asked for it.</summary>
+    /// <summary>Makes a member campaign immediately, by sending it TimeoutNow.</summary>
     public void StartElection(int id)
     {
         var member = this[id];

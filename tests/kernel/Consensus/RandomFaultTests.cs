@@ -167,7 +167,7 @@ public class RandomFaultTests
             });
         }
 
-        /// <summary>Does what members have requested: reads their journals, and takes and transfers snapshots.</summary>
+        /// <summary>Serves the members' pending journal reads and snapshot transfers, and occasionally trims their journals.</summary>
         private void Serve()
         {
             foreach (var member in _world.All)

@@ -67,7 +67,7 @@ public class ReconfigurationTests
     [Theory]
     [InlineData("server.4=host3:2888:4888;2281")]      // the peer port of 3
     [InlineData("server.4=host3:5888:2888;2281")]      // as an election port
-    [InlineData("server.4=host4:2888:3888;2888")]      // its own
+    [InlineData("server.4=host4:2888:3888;2888")]      // the client port equals its own peer port
     [InlineData("server.4=host4:2888:3888;host1:3888")]
     [InlineData("server.4=host4:2888:3888;[::]:3888")]
     public void Two_members_with_the_same_address_are_refused(string line) => Assert.Equal("BadArguments", Outcome(joining: line));

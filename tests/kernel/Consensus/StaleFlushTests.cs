@@ -81,7 +81,7 @@ public class StaleFlushTests
             return place;
         }
 
-        /// <summary>Completes the current disk requests, or all until none is left.</summary>
+        /// <summary>Completes the pending disk requests and, with <paramref name="all"/>, any further requests that they trigger.</summary>
         public void Flush(bool all = true)
         {
             for (var waiting = _disk.Waiting; waiting > 0; waiting = all ? _disk.Waiting : waiting - 1)

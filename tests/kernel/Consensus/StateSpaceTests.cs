@@ -12,9 +12,9 @@ namespace Quorate.Tests.Consensus;
 /// each event is followed by a check of log matching.
 /// </summary>
 /// <remarks>
-/// Frames of a link arrive in order, as hosts guarantee. A state that was reached before is not explored again. Of times, the state
-/// contains only whether they have passed, and whether less than an election timeout ago. Each exploration names the conditions that it
-/// must reach, since one that is not deep enough would prove nothing without failing.
+/// Frames on a link arrive in order, as hosts guarantee. A state that was reached before is not explored again. The state hash reduces each
+/// timestamp to whether it has passed, and whether it did so less than an election timeout ago. Each exploration lists the conditions that
+/// it must reach, because a search that is too shallow would otherwise pass vacuously.
 /// </remarks>
 [Slow]
 public class StateSpaceTests
@@ -276,7 +276,7 @@ public class StateSpaceTests
                     Add(ref hash, (ulong)inflights.Count);
                     break;
                 case Array { Length: > 64 }:
-                    break;   // sorted by id; the list of peers has the same objects
+                    break;   // a lookup table by server id; the same objects are hashed through the peer list
                 case IEnumerable all:
                     foreach (var one in all)
                         Add(ref hash, one, now, timeout);

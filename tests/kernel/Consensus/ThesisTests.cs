@@ -205,7 +205,7 @@ public class ThesisTests
         Assert.Equal(commits, leader.Applied.Any(text => text.StartsWith("members", StringComparison.Ordinal)));
     }
 
-    /// <summary>§4.3: nor can a majority of one of them elect a leader.</summary>
+    /// <summary>§4.3: during joint consensus, a majority of only one configuration cannot elect a leader.</summary>
     [Fact]
     public void An_election_needs_a_majority_of_both()
     {
@@ -289,7 +289,7 @@ public class ThesisTests
     }
 
     /// <summary>
-    /// §5.1, §5.3: a snapshot beyond the end of the log replaces the whole log, also conflicting entries, and the configuration.
+    /// §5.1, §5.3: a snapshot beyond the end of the log replaces the configuration and the whole log, including conflicting entries.
     /// </summary>
     [Fact]
     public void A_snapshot_replaces_a_log_that_ends_before_it()
@@ -309,7 +309,7 @@ public class ThesisTests
 
         world[3].Receive(leader.Id, RaftWorld.Frame(PeerKind.Heartbeat, leader.Id, leader.Raft.Term, Beat()));
         Assert.True(world[3].Install(snapshot));
-        Assert.Equal(snapshot.Position, world[3].Raft.Log.LastPosition);   // the former entries are gone, also the conflicting one
+        Assert.Equal(snapshot.Position, world[3].Raft.Log.LastPosition);   // all old entries are gone, including the conflict
         Assert.Equal("1 2 3 4", world[3].Raft.Membership.ToString());
         Assert.False(world[3].Install(snapshot));
         world.Heal();

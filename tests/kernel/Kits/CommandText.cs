@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>Describes entries of a real log: for a write, its operation, path, session and number in the session.</summary>
+/// <summary>Formats log entries as text. A write shows its operation, path, session and sequence number.</summary>
 internal static class CommandText
 {
     public static string Of(ReadOnlySpan<byte> body, Func<SessionId, string> nameOf)

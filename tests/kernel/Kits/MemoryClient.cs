@@ -4,7 +4,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>A simple client for a member in this process. It sends each request at once, and keeps no state but its session.</summary>
+/// <summary>A simple client for an in-process member. It sends each request immediately, and keeps no state but its session.</summary>
 internal sealed class MemoryClient
 {
     private const int Create = 1, Delete = 2, GetData = 4, SetData = 5, GetChildren = 8, Sync = 9;

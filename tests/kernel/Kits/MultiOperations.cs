@@ -16,7 +16,7 @@ internal static class MultiOperations
         (OpCode.Check, w => PathInt(w, path, version));
 
     /// <summary>
-    /// Writes a setACL with many foreign users, and with permissions for anyone: by default, to read and to change the ACL.
+    /// Writes a setACL that lists many digest users plus world:anyone, which by default gets the read and admin permissions.
     /// </summary>
     public static Action<JuteWriter> SetAcl(string path, int users, int anyone = 17) => w =>
     {

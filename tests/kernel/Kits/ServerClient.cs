@@ -4,7 +4,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>A client in a script. It sends requests at once and reports everything that it receives.</summary>
+/// <summary>A scripted client. It sends requests immediately and reports every message that it receives.</summary>
 internal sealed class ServerClient
 {
     private readonly ServerMember _member;
@@ -16,8 +16,8 @@ internal sealed class ServerClient
     /// <param name="name">The name in the script.</param>
     /// <param name="member">The member to connect to.</param>
     /// <param name="output">Receives the description of each received message.</param>
-    /// <param name="before">The same client with its last connection, whose session is resumed; null for a new session.</param>
-    /// <param name="isOperator">Whether the client comes through the socket in the data folder.</param>
+    /// <param name="before">This client's previous connection, whose session is resumed; null for a new session.</param>
+    /// <param name="isOperator">Whether the client connects through the control socket in the data directory.</param>
     /// <param name="acceptsReadOnly">Whether the client accepts a read-only server.</param>
     /// <param name="timeout">The session timeout in milliseconds.</param>
     public ServerClient(

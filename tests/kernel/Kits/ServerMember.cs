@@ -19,31 +19,31 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
     public ServerId Leader { get; private set; }
     public bool SeesRequests { get; set; }
 
-    /// <summary>Whether the disk completes nothing by itself.</summary>
+    /// <summary>Whether disk requests stay pending until the test calls <see cref="FinishDisk"/>.</summary>
     public bool IsDiskSlow { get; set; }
 
     /// <summary>The kinds of files whose requests wait for <see cref="ResumeHung"/>.</summary>
     public DiskFileKind[] HungFiles { get; set; } = [];
 
-    /// <summary>The settings from the next start on.</summary>
+    /// <summary>The settings for the next start.</summary>
     public Settings Settings { get; set; } = settings;
 
     /// <summary>Called after each input.</summary>
     public Action? Stepped { get; set; }
 
-    /// <summary>The limits from the next start on; null for those of the world.</summary>
+    /// <summary>The limits for the next start; null to use the world's limits.</summary>
     public Limits? Limits { get; set; }
 
-    /// <summary>The newest format version that the program supports from the next start on; null for that of the world.</summary>
+    /// <summary>The newest format version that the server supports after its next start; null to use the value in its settings.</summary>
     public uint? NewestFormat { get; set; }
 
     /// <summary>The difference between this member's clock and the others'.</summary>
     public TimeSpan Ahead { get; set; }
 
-    /// <summary>Whether the computer is suspended. It receives nothing and does not notice the time.</summary>
+    /// <summary>Whether the machine is suspended. It then receives no frames and no ticks.</summary>
     public bool IsSuspended { get; set; }
 
-    /// <summary>The next deadline of the server, by the clock of the world.</summary>
+    /// <summary>The server's next deadline, converted to the world's clock.</summary>
     public Instant NextDeadline => IsUp && !IsSuspended && Server.NextDeadline != Instant.Never
         ? Server.NextDeadline + -Ahead
         : Instant.Never;
@@ -102,7 +102,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
         return request;
     }
 
-    /// <summary>Passes the oldest requests that hang on to the disk.</summary>
+    /// <summary>Releases the oldest hung requests to the disk.</summary>
     public void ResumeHung(int requests = int.MaxValue)
     {
         for (; requests > 0 && _hung.TryDequeue(out var hung); requests--)
@@ -149,7 +149,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
 
     protected override void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => _clients.GetValueOrDefault(to.Value)?.Receive(frames);
 
-    /// <summary>Ignores the request, since a server also processes the frames that its host has received before.</summary>
+    /// <summary>Ignores throttling. That is valid, because a server must still process frames that its host had already read.</summary>
     protected override void Throttle(ConnectionId connection, bool isThrottled) { }
 
     protected override void RequestDisk(in Effect request, ReadOnlySpan<byte> bytes)

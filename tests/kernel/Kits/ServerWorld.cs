@@ -19,8 +19,8 @@ internal sealed class ServerWorld
     /// <param name="settings">The settings of all members.</param>
     /// <param name="limits">The limits of all members.</param>
     /// <param name="memberOutput">Receives the log of the members.</param>
-    /// <param name="clientOutput">Receives what clients receive.</param>
-    /// <param name="configured">Returns the line of the second member in the configuration of the first, or null for equal lines.</param>
+    /// <param name="clientOutput">Receives a line for each reply or disconnect that a client sees.</param>
+    /// <param name="configured">Rewrites a server line as the given member sees it; null if all members have the same lines.</param>
     /// <param name="priorities">The priorities of the members, in the order of their ids.</param>
     public ServerWorld(
         int voters, int observers, Settings settings, Limits limits, Action<ServerId, string> memberOutput, Action<string> clientOutput,
@@ -88,7 +88,10 @@ internal sealed class ServerWorld
         Run(2 * Settings.HeartbeatInterval);
     }
 
-    /// <summary>Stops a member. If only its process ends, and not its computer, the others notice that their links are closed.</summary>
+    /// <summary>
+    /// Stops a member. A null <paramref name="keeps"/> kills the process, and its peers see their links close. Otherwise the power fails,
+    /// and the peers are not notified.
+    /// </summary>
     public void End(int id, Func<bool>? keeps)
     {
         var member = this[id];
@@ -107,7 +110,9 @@ internal sealed class ServerWorld
         Link(id);
     }
 
-    /// <summary>Lets a server receive the frames for its id. Another server with that id keeps its state, and hears nothing.</summary>
+    /// <summary>
+    /// Routes the frames for a server id to this server. The previous server with that id keeps its state, but gets no more frames.
+    /// </summary>
     public void Replace(ServerMember server) => _members[server.Id.Value] = server;
 
     /// <summary>Gives a server new links with all running servers.</summary>
@@ -139,14 +144,14 @@ internal sealed class ServerWorld
 
     public void Heal() => _cut.Clear();
 
-    /// <summary>Suspends a computer. Frames to it wait.</summary>
+    /// <summary>Suspends a member's machine. Frames addressed to it are held.</summary>
     public void Suspend(int id)
     {
         this[id].IsSuspended = true;
         _suspendedAt[id] = Now;
     }
 
-    /// <summary>Resumes a computer, whose clock has either continued or stopped.</summary>
+    /// <summary>Resumes a member's machine. With <paramref name="stoodStill"/>, its clock did not advance while it was suspended.</summary>
     public void Resume(int id, bool stoodStill)
     {
         var member = this[id];
@@ -164,7 +169,7 @@ internal sealed class ServerWorld
             member.Step(InputKind.Tick, 0, default);
     }
 
-    /// <summary>Advances the time from deadline to deadline. Frames arrive and disks write at once.</summary>
+    /// <summary>Advances the time from deadline to deadline. Frames and disk writes have no latency.</summary>
     public void Run(TimeSpan span)
     {
         var end = Now + span;

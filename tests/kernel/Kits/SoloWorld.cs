@@ -56,7 +56,7 @@ internal sealed class SoloWorld : TestHost, ITrace
     /// <summary>The number of times that a connection was throttled.</summary>
     public int ThrottleCount { get; private set; }
 
-    /// <summary>The most bytes of effects that had collected before they were performed.</summary>
+    /// <summary>The peak size of the pending effects, in bytes.</summary>
     public int LargestEffects { get; private set; }
 
     /// <summary>A hash of all effects so far, in order.</summary>
@@ -119,7 +119,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         return client;
     }
 
-    /// <summary>Creates a client with an open session. The disk is fast in the meantime.</summary>
+    /// <summary>Creates a client with an open session. <see cref="SlowDisk"/> is turned off during the handshake.</summary>
     public WorldClient Client(int timeout = 8000)
     {
         var slow = SlowDisk;
@@ -129,7 +129,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         return client;
     }
 
-    /// <summary>Runs all inputs of the action in one batch: with one time, and with the effects at its end.</summary>
+    /// <summary>Runs all inputs of the action in one batch, whose effects are performed at its end.</summary>
     public void Batch(Action inputs)
     {
         Assert.False(_batching);
@@ -216,7 +216,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         Settle();
     }
 
-    /// <summary>Checks the consistency of the state, and compares its digest with a complete computation.</summary>
+    /// <summary>Checks that the state is consistent, and that its incremental digest equals one computed from scratch.</summary>
     public void CheckInvariants() => Server.CheckContent();
 
     protected override void Reply(ConnectionId to, ReadOnlySpan<byte> frames)

@@ -26,7 +26,7 @@ internal sealed class WorldClient(SoloWorld world, ConnectionId id)
     public bool IsGone { get; set; }
     public bool IsThrottled { get; set; }
 
-    /// <summary>Whether the client accepts any reply.</summary>
+    /// <summary>Whether replies are discarded without being parsed or checked.</summary>
     public bool IgnoresReplies { get; set; }
 
     public long LastZxid { get; private set; }

@@ -44,10 +44,10 @@ internal sealed class Zones
     /// <summary>The throughput of the links of member 3, if it differs.</summary>
     public double? FarBytesPerSecond { get; set; }
 
-    /// <summary>Receives what clients receive.</summary>
+    /// <summary>Receives a line for each reply or disconnect that a client sees.</summary>
     public Action<string>? Replied { get; set; }
 
-    /// <summary>Returns the further delay of a frame, or null to lose it.</summary>
+    /// <summary>Returns a frame's extra delay, or null to drop the frame.</summary>
     public Func<FrameInFlight, PeerKind, TimeSpan?> Fate { get; set; } = static (_, _) => TimeSpan.Zero;
 
     public static TimeSpan RoundTrip(int a, int b) => TimeSpan.FromMilliseconds(a + b == 3 ? 30 : 150);
@@ -68,7 +68,7 @@ internal sealed class Zones
         return World.Now - start;
     }
 
-    /// <summary>Advances the time. Disk requests complete at once.</summary>
+    /// <summary>Advances the time. Disk requests complete immediately.</summary>
     public void Run(TimeSpan span, Func<bool>? until = null)
     {
         for (var end = World.Now + span; World.Now < end && until?.Invoke() != true;)

@@ -112,7 +112,9 @@ public sealed class BaselineTests
         CloseSessionAndCheckBaseline(member: 3);
     }
 
-    /// <summary>Makes member 3 miss entries that the leader then has only in a snapshot, and delivers its first portion.</summary>
+    /// <summary>
+    /// Makes member 3 miss entries that the leader then compacts into a snapshot, and delivers the snapshot's first chunk.
+    /// </summary>
     private void BeginTransfer(int znodeBytes)
     {
         _world.Connect("client", 1);

@@ -40,7 +40,7 @@ public class DesignRuleTests
         var (leader, origin, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
         origin.HangDisk();
         third.HangDisk();
-        var client = trio.Connect(origin);                 // in all logs, but on no majority of disks
+        var client = trio.Connect(origin);                 // the session entry is in all logs, but no majority has flushed it
         trio.Advance(TimeSpan.FromMilliseconds(50));
         Assert.False(client.IsConnected);
         leader.Kill();

@@ -24,7 +24,7 @@ public class FarZoneTests
     public void The_rounds_of_an_observer_delay_no_sync_at_a_voter() =>
         Assert.InRange(LongestSync(new(new int[4], observers: 1), follower: 1, other: 4), 150, 156);
 
-    /// <summary>Returns the milliseconds of the slowest of many syncs. Each member on their way may collect requests for 5 ms.</summary>
+    /// <summary>Returns the worst latency of many syncs, in milliseconds. Each member on the path may batch requests for 5 ms.</summary>
     private static double LongestSync(Zones zones, int follower, int other)
     {
         var (world, sent, longest) = (zones.World, new Queue<Instant>(), TimeSpan.Zero);
@@ -55,7 +55,7 @@ public class FarZoneTests
         zones.Run(Second);
         zones.Replied = replies.Add;
         zones.Fate = static (flight, kind) => flight.To.Value == 3 && kind == PeerKind.Append ? null : TimeSpan.Zero;
-        // The first read is reported at once. The second is reported after the leader has applied the close.
+        // The first read's touch is reported immediately. The second's reaches the leader after it has applied the close.
         zones.World.Client("closer").Get("/");
         zones.Run(Second / 1000);
         zones.World.Client("closer").Get("/");
@@ -156,12 +156,12 @@ public class FarZoneTests
         return zones;
     }
 
-    /// <summary>Returns the time from the leader's decision for a snapshot until member 3 has installed it.</summary>
+    /// <summary>Returns the time from the leader's decision to send a snapshot until member 3 has installed it.</summary>
     private static TimeSpan Transfer(Zones zones)
     {
         var (leader, far) = (zones.World[1].Server, zones.World[3]);
         zones.Until(() => leader.Raft.AwaitsSnapshot(far.Id));
-        // This disk would copy the file whenever it grows.
+        // Preallocate the file, because the test disk would otherwise copy it each time it grows.
         far.Disk[DiskFileKind.Snapshot, 1] = new byte[zones.World[1].Disk[DiskFileKind.Snapshot, 1].Length];
         var time = zones.Until(() => far.Server.ZnodeCount == leader.ZnodeCount);
         zones.Until(() => far.Server.Machine.Digest == leader.Machine.Digest);

@@ -11,7 +11,7 @@ public class ForgedFrameTests
 {
     private const ulong Ticket = 1 << 20;
 
-    /// <summary>What a member cannot mean: the kind, the operation, the attachment, the length of the body.</summary>
+    /// <summary>Commands that no correct member forwards, as kind, operation, attachment and body length.</summary>
     public static readonly TheoryData<byte, OpCode, uint, int> Commands = new()
     {
         { (byte)CommandKind.Write, OpCode.GetData, 1, 10 },

@@ -5,7 +5,7 @@ using static Quorate.Tests.Kits.Zones;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Priorities. In each test the far member, 3, leads at first.</summary>
+/// <summary>Leader priorities. In each test the distant member, 3, leads at first.</summary>
 public class PriorityTests
 {
     [Theory]
@@ -123,7 +123,7 @@ public class PriorityTests
             Fate = static (flight, kind) => flight.From.Value == 1 && kind is PeerKind.Vote or PeerKind.PreVote ? null : TimeSpan.Zero,
         };
         zones.Run(200 * Second);
-        Assert.InRange(zones.Transfers, 4, 9);   // two leaders, each after 5, 10, 20, 40 and 80 s; without doubling about 25
+        Assert.InRange(zones.Transfers, 4, 9);   // two leaders each try after 5, 10, 20, 40 and 80 s; about 25 without backoff
     }
 
     [Fact]

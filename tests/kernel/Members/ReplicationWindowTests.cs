@@ -10,7 +10,9 @@ public class ReplicationWindowTests
 {
     private const double Wide = 100_000_000;
 
-    /// <summary>The link was wide during an earlier burst. With the small ring, most entries come from the journal.</summary>
+    /// <summary>
+    /// An earlier burst ran while the link had high bandwidth. With the small log ring, most entries are read from the journal.
+    /// </summary>
     [Theory]
     [InlineData(2_500_000, 1_000_000, 16), InlineData(2_500_000, 50_000, 5), InlineData(500_000, 20_000, 16)]
     public void A_burst_on_a_narrow_link_delays_no_pong_for_long(double bytesPerSecond, int entryBytes, int ringMiB)
@@ -41,7 +43,9 @@ public class ReplicationWindowTests
         Assert.InRange(longest.TotalSeconds, 0.15, 1.5);
     }
 
-    /// <summary>The fixed limit of 8 MiB per round trip alone needs about 0.5 s. The first burst must also open the window.</summary>
+    /// <summary>
+    /// At the fixed limit of 8 MiB per round trip, a burst takes about 0.5 s. The first is slower, because the window must grow.
+    /// </summary>
     [Theory]
     [InlineData(1_000_000), InlineData(100_000)]
     public void A_far_link_with_high_bandwidth_stays_fast(int entryBytes)

@@ -86,7 +86,7 @@ public class TransferTests
         Assert.Equal("1 3", world[3].Server.Membership.ToString());
     }
 
-    /// <summary>With an observer, the only voter has deadlines, but it has nothing to do then.</summary>
+    /// <summary>A sole voter with an observer has timers, but must not ask for immediate ticks while it waits for its disk.</summary>
     [Fact]
     public void The_only_voter_waits_for_its_disk_without_a_deadline()
     {

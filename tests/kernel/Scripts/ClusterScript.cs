@@ -3,7 +3,7 @@ using Quorate.Tests.Consensus;
 
 namespace Quorate.Tests.Scripts;
 
-/// <summary>The commands of scripts for several members with only consensus.</summary>
+/// <summary>Interprets scripts whose members run only Raft, without the rest of the server.</summary>
 /// <remarks>
 /// Time advances only with wait and run, frames move only with deliver, settle and run, and disk requests complete only with disk, settle
 /// and run. So a script shows which message must wait for which event.

@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Scripts;
 
-/// <summary>The commands of scripts for complete servers, with clients, the real content of the disk, and snapshots.</summary>
+/// <summary>Interprets scripts for complete servers, with clients, real on-disk formats and snapshots.</summary>
 /// <remarks>
 /// Time advances only with wait and run, frames move only with deliver, double, settle and run, and disk requests complete only with disk,
 /// settle and run. Recovery and new sessions are not part of the results.
@@ -47,7 +47,7 @@ internal sealed class ServerScript : MemberScript
         }
     }
 
-    /// <summary>Runs a command of an operator, or a fault, on a member.</summary>
+    /// <summary>Runs an operator command on a member, or injects a fault.</summary>
     private void Do(string verb, int id, string[] words)
     {
         switch (verb)
@@ -173,7 +173,7 @@ internal sealed class ServerScript : MemberScript
             + $"applied={machine.AppliedTerm}/{machine.AppliedIndex} zxid={machine.Zxid.Epoch}/{machine.Zxid.Counter}";
     }
 
-    /// <summary>Returns the data for a request: a text, whose last letter is repeated n times with *n.</summary>
+    /// <summary>Parses a request's data: one word, optionally followed by *n, which appends its last letter n more times.</summary>
     private static string Data(string[] words) => words switch
     {
         [] => "",

@@ -150,7 +150,7 @@ internal sealed class CrashingDisk
 
     private byte[] List() => Listing([.. _files.Select(file => (new DiskFile(file.Key.Item1, file.Key.Item2), file.Value.Written.Length))]);
 
-    /// <summary>Encodes the result of a request for the list of files.</summary>
+    /// <summary>Encodes the result of a <c>DiskList</c> request.</summary>
     public static byte[] Listing((DiskFile File, int Length)[] files)
     {
         var listing = new byte[17 * files.Length];

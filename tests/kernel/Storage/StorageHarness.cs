@@ -37,7 +37,7 @@ internal sealed class RecordingSink : IRecoverySink
     {
         Entries.Add((entry.Index, entry.Term, Encoding.UTF8.GetString(body)));
         Commit = entry.Commit > Commit ? entry.Commit : Commit;
-        // The writer's log buffer had the uncommitted entries when this record was written.
+        // The writer held all uncommitted entries in its log buffer when it wrote this record. Track the largest such count.
         TailMax = Math.Max(TailMax, entry.Index.Value - Commit.Value);
     }
 }
@@ -71,10 +71,10 @@ internal sealed class StorageHarness
     /// <summary>Whether there are no other members from which corrupt data can be restored.</summary>
     public bool IsAlone { get; init; } = true;
 
-    /// <summary>Receives the completions of other requests.</summary>
+    /// <summary>Receives the completions of disk requests from components that the test created itself.</summary>
     public Action<DiskTicket, DiskOutcome, byte[]>? Others { get; set; }
 
-    /// <summary>Creates a new member with an empty folder.</summary>
+    /// <summary>Creates a new member with an empty data directory.</summary>
     public static StorageHarness Founded(long segmentBytes = 1 << 20, bool isAlone = true)
     {
         var folder = new StorageHarness(segmentBytes: segmentBytes) { IsAlone = isAlone };
@@ -86,7 +86,7 @@ internal sealed class StorageHarness
         return folder;
     }
 
-    /// <summary>Recovers the folder, as a start does. After success, the components continue from there.</summary>
+    /// <summary>Runs recovery, as at startup. On success, reopens the storage components on the recovered state.</summary>
     public RecoveryResult Recover()
     {
         Sink = new() { IsAlone = IsAlone };
@@ -110,7 +110,7 @@ internal sealed class StorageHarness
         return Recovery.Result;
     }
 
-    /// <summary>Starts, and cuts the power after some requests of the recovery.</summary>
+    /// <summary>Starts recovery, and cuts the power after the given number of disk requests.</summary>
     public void StartAndCrash(int requests, Func<bool> keeps)
     {
         var recovery = new Recovery(Tickets, new RecordingSink { IsAlone = IsAlone });

@@ -6,8 +6,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// The folder of a member with random appends, truncations, snapshots and pauses, and crashes at any request, also during recovery. Flushed
-/// entries must survive, and the result must be an earlier state of the log.
+/// Runs random appends, truncations, snapshots and idle periods on a member's storage, with crashes at any disk request, even during
+/// recovery. Flushed entries must survive, and the recovered log must be an earlier state of the log.
 /// </summary>
 public class StorageLifetimeProperty
 {

@@ -2,7 +2,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>What followers learn from the times of entries, for when they lead.</summary>
+/// <summary>Followers track entry timestamps, so that they can tell a clock jump from elapsed time once they become the leader.</summary>
 public sealed class LeaderTimeTests
 {
     [Fact]

@@ -2,7 +2,9 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>A leader suspects its own traffic, unless its links have carried as much without delay.</summary>
+/// <summary>
+/// A leader blames link delays on its own replication traffic, unless the links have carried that rate without delay before.
+/// </summary>
 public class ReplicationLoadTests
 {
     private const int Light = 30_000, Heavy = 1_000_000;

@@ -78,7 +78,7 @@ public class MembershipTests
     }
 
     /// <summary>
-    /// Checks all changes between memberships of up to three ids, each with one of two disks or with none that counts.
+    /// Checks every change between memberships of up to three servers, where each server has one of two disk ids, or none yet.
     /// </summary>
     [Fact]
     public void Majorities_before_and_after_a_change_share_a_disk()
@@ -96,12 +96,12 @@ public class MembershipTests
                 Assert.True(AlwaysMeet(before, before.WithDiskIds(_ => disk)), Text(before));
     }
 
-    /// <summary>Returns a membership by a number with two binary digits for each id: 0 for absent, 3 for a member without a disk.</summary>
+    /// <summary>Decodes a membership from two bits per server: 0 means absent, 1 and 2 are disk ids, and 3 means no disk id.</summary>
     private static Membership Numbered(int number) => new(
         [.. Enumerable.Range(0, 3).Select(place => (Id: place + 1, Disk: number >> (2 * place) & 3)).Where(member => member.Disk != 0)
             .Select(member => new Member(new((byte)member.Id), DiskId: member.Disk == 3 ? 0 : (ulong)member.Disk))], []);
 
-    /// <summary>Whether no two groups of disks without a common one are majorities, one of each membership.</summary>
+    /// <summary>Whether every majority of the first membership shares a disk with every majority of the second.</summary>
     private static bool AlwaysMeet(Membership one, Membership other) =>
         !Enumerable.Range(0, 64).Any(disks => IsMajority(one, disks) && IsMajority(other, 63 - disks));
 

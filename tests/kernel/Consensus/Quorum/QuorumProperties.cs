@@ -127,7 +127,7 @@ public class QuorumProperties
         return new(committed);
     }
 
-    /// <summary>Tries all possible missing votes.</summary>
+    /// <summary>Computes the election outcome by brute force, trying every way in which the missing votes could be cast.</summary>
     private static VoteOutcome Outcome(Vote[] votes, Func<Vote[], bool> isWon)
     {
         var missing = Enumerable.Range(0, votes.Length).Where(voter => votes[voter] == Vote.Missing).ToArray();
@@ -147,7 +147,7 @@ public class QuorumProperties
         return ids.Count == 0 || 2 * ids.Count(id => all[id] == Vote.Granted) > ids.Count;
     }
 
-    /// <summary>Returns all sequences of a length over the numbers from 0.</summary>
+    /// <summary>Returns all sequences of the given length whose elements are less than <paramref name="letters"/>.</summary>
     private static IEnumerable<ulong[]> Words(int length, ulong letters) =>
         length == 0 ? [[]] : Words(length - 1, letters).SelectMany(word => Letters(letters).Select(letter => (ulong[])[.. word, letter]));
 

@@ -3,7 +3,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Slow members: adaptive election timeouts, and leaders that are repeatedly late.</summary>
+/// <summary>Slow members: adaptive election timeouts, and leaders whose process stalls repeatedly.</summary>
 public class SlowMemberTests
 {
     private static readonly Settings Settings = new();
@@ -77,7 +77,7 @@ public class SlowMemberTests
         Assert.Equal((1, term), (world.Leader.Id.Value, world.Leader.Raft.Term));
     }
 
-    /// <summary>If leading makes each member late, leadership must still settle at last.</summary>
+    /// <summary>If the load of leading makes any member stall, leadership must not keep bouncing between them.</summary>
     [Fact]
     public void If_every_leader_is_late_leadership_soon_stops_moving()
     {

@@ -4,7 +4,9 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>A link is degraded only if it stays much slower than its own best, and neither hosts nor load explain that.</summary>
+/// <summary>
+/// A link is degraded only if its round trip stays far above its best, and neither host pauses nor load explain the delay.
+/// </summary>
 public class LinkQualityTests
 {
     private static readonly int[] Quick = [1, 1, 1, 1, 1], Lossy = [1, 1, 201, 1, 1], Congested = [40, 50, 60, 70, 80];

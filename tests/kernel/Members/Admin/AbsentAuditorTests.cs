@@ -2,7 +2,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Only the member that got a write has its audit line. The leader says how many the log of an absent member must have.</summary>
+/// <summary>
+/// A write is audited only by the member that received it. When a member is absent, the leader logs how many writes that member's audit log
+/// should contain.
+/// </summary>
 public class AbsentAuditorTests
 {
     private readonly List<string> _notices = [];

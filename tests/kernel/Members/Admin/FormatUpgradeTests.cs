@@ -5,7 +5,9 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>The commit of a format version. Three voters and an observer began with the old release, and run the new release.</summary>
+/// <summary>
+/// Committing a format upgrade. Three voters and an observer were bootstrapped with the old release and now run the new one.
+/// </summary>
 public class FormatUpgradeTests
 {
     private const uint Old = FormatVersion.Newest, New = FormatVersion.ForTests;
@@ -211,7 +213,7 @@ public class FormatUpgradeTests
 
     private void Commit(int id) => _world[id].Step(InputKind.Operator, (ulong)OperatorRequest.CommitUpgrade, []);
 
-    /// <summary>Returns the versions in the superblocks, as an older program finds them.</summary>
+    /// <summary>Returns the format version in each member's superblock, as an older release would read it.</summary>
     private uint[] Formats() => [.. _world.All.Select(static member => SealedBlock.VersionOf(member.Disk[DiskFileKind.Superblock]))];
 
     private void Write(int through, int count)

@@ -59,7 +59,7 @@ public class ReplicatedRulesTests
         for (var i = 0; i < 20; i++)
             client.Create($"/n{i}");
         client.SendAll();
-        Assert.Equal(8, client.Take().Count(received => received == "create QuotaExceeded"));   // 4 belong to the system
+        Assert.Equal(8, client.Take().Count(received => received == "create QuotaExceeded"));   // 4 of the 16 are system znodes
 
         var digest = world.Server.Machine.Digest;
         world.Limits = new() { Znodes = 100, LogRingBytes = 8 << 20 };

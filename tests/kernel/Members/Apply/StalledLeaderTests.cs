@@ -5,7 +5,9 @@ using static Quorate.Tests.Kits.Zones;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Member 3 leads and has the highest priority. Its entries wait for a snapshot whose disk hangs.</summary>
+/// <summary>
+/// Member 3 leads and has the highest priority. It cannot apply entries, because they wait for a snapshot whose writes hang.
+/// </summary>
 public class StalledLeaderTests
 {
     private const int Ephemerals = 40;
@@ -117,7 +119,9 @@ public class StalledLeaderTests
         _zones.Replied = _replies.Add;
     }
 
-    /// <summary>Lets files of members hang, by default all in dataDir, and makes their next entries wait for a snapshot.</summary>
+    /// <summary>
+    /// Hangs I/O on the given kinds of files (by default all in dataDir), and blocks the members' next entries on a snapshot.
+    /// </summary>
     private void Stall(int[] members, params DiskFileKind[] files)
     {
         foreach (var member in members)

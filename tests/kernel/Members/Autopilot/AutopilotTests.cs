@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>The conditions of the autopilot, one by one, with the times that ship. Member 1 leads at first.</summary>
+/// <summary>Tests each precondition of the autopilot, with the production timeouts. Member 1 leads at first.</summary>
 public sealed class AutopilotTests
 {
     private readonly List<string> _output = [];
@@ -129,7 +129,7 @@ public sealed class AutopilotTests
         Want([1, 2], at: [2]);
         Assert.Contains(joiner.Contacts, static server => server.PeerAddress == "member-1:2888");
 
-        // The member list is foreign to the line with which the server has started.
+        // The cluster's member list shares no address with the joiner's initial server line, so it counts as foreign.
         _world.Link(2);
         AssertMembers("1");
         Assert.True(joiner.MemberList!.IsForeign);
@@ -231,7 +231,7 @@ public sealed class AutopilotTests
         _world.Elect(1);
     }
 
-    /// <summary>Starts an empty server 2, whose file has only its own line.</summary>
+    /// <summary>Starts server 2 with an empty disk and a configuration that lists only itself.</summary>
     private Server StartUnlinkedJoiner()
     {
         var own = new EnsembleMember(new(2), "member-2:2888");

@@ -35,7 +35,7 @@ public class LeaderlessTests
         Assert.True(writing.Find(write) is null && !arriving.IsConnected);
         var late = trio.Connect(isolated);
         var operators = isolated.Connect();
-        Assert.False(late.IsClosed);                             // a client that is disconnected at once would reconnect at once
+        Assert.False(late.IsClosed);                             // closing immediately would make the client reconnect in a tight loop
         trio.Advance(Moment);
         Assert.True(late.IsClosed);
         Assert.Contains("not currently serving", Word(operators, "srvr"), StringComparison.Ordinal);
@@ -49,7 +49,9 @@ public class LeaderlessTests
         trio.Until(() => arriving.IsConnected);
     }
 
-    /// <summary>If elections take long, a failed one does not close connections.</summary>
+    /// <summary>
+    /// The leaderless timeout grows with the election timeout, so that one failed slow election does not close connections.
+    /// </summary>
     [Fact]
     public void After_late_heartbeats_the_limit_is_five_seconds()
     {

@@ -4,7 +4,7 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>A member whose disk went back to an older copy, and that no other member refuses.</summary>
+/// <summary>A member whose disk was rolled back to an older copy, in cases where no other member rejects it as outdated.</summary>
 public sealed class OlderCopyTests
 {
     private readonly List<string> _notes = [], _replies = [];
@@ -43,7 +43,7 @@ public sealed class OlderCopyTests
         AssertServes(world);
     }
 
-    /// <summary>Without flushes before acknowledgements the leader accepts the copy, and the member serves while it catches up.</summary>
+    /// <summary>With <c>FlushBeforeReply</c> off, the leader accepts the older copy, and the member serves while it catches up.</summary>
     [Fact]
     public void A_client_never_gets_the_session_that_a_forgotten_start_has_opened()
     {
@@ -66,7 +66,7 @@ public sealed class OlderCopyTests
         return world;
     }
 
-    /// <summary>Returns a copy of the disk of member 3, which then starts some times and opens a session each time.</summary>
+    /// <summary>Copies member 3's disk, then restarts the member repeatedly and opens a session each time. Returns the copy.</summary>
     private static CrashingDisk ForgetStarts(ServerWorld world, int starts)
     {
         world.End(3, keeps: null);

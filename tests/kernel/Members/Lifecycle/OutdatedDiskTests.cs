@@ -105,7 +105,7 @@ public class OutdatedDiskTests
         outdated.Kill();
         trio.Advance(TimeSpan.FromMilliseconds(200));
         first.Ask(OperatorRequest.TransferLeadership);
-        trio.Until(() => third.Leads);                   // it has received nothing from the member in its term
+        trio.Until(() => third.Leads);                   // the new leader has no acknowledgement from the outdated member
         outdated.RestartOn(copy);
         IsRefused(trio, outdated);
     }

@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>The first readiness of member 2 after a restart. Member 1 leads, 3 votes, and 4 observes.</summary>
+/// <summary>When member 2 first becomes ready after a restart. Member 1 is the leader, 3 is a voter, and 4 is an observer.</summary>
 public sealed class ReadinessTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

@@ -28,7 +28,7 @@ public sealed class RestartTests
         Assert.Equal(1 << 20, world.Server.ReportEnsemble().Members.Single().State!.DiskBytes);
     }
 
-    /// <summary>It does not elect itself, and its log may have lost the entries that added other voters.</summary>
+    /// <summary>A voter under repair does not elect itself, and its log may have lost the entries that added other voters.</summary>
     [Fact]
     public void The_only_voter_does_not_take_its_log_for_committed_while_it_is_under_repair()
     {

@@ -8,8 +8,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A cluster's disks start with other server lines, after a move or as clones. The original addresses are member-N, and the new ones
-/// clone-N.
+/// A cluster's disks are started with different server lines, because the cluster was moved or cloned. The original addresses are member-N,
+/// and the new ones clone-N.
 /// </summary>
 public sealed class ForeignListTests
 {
@@ -19,7 +19,7 @@ public sealed class ForeignListTests
 
     public static MatrixTheoryData<int, bool, bool> Clusters => new([0, 1], [false, true], [false, true]);
 
-    /// <summary>The observer has no clone. The third clone is late, and reports the old list.</summary>
+    /// <summary>The observer is not cloned. The third clone starts late, and still announces the original member list.</summary>
     [Theory, MemberData(nameof(Clusters))]
     public void Clones_never_contact_the_originals(int observers, bool isReconfigured, bool hasWildcard)
     {
@@ -65,7 +65,7 @@ public sealed class ForeignListTests
         Assert.All(world.All, static member => Assert.Equal(["member-2", "member-3", "member-1"], ListedHosts(member)));
     }
 
-    /// <summary>The oldest list in the log matches the lines again. That is no reason to trust the newer one.</summary>
+    /// <summary>The oldest member list in the log matches the server lines again, but the newer list must still count as foreign.</summary>
     [Fact]
     public void A_cluster_moves_back_to_its_first_addresses()
     {
@@ -212,7 +212,7 @@ public sealed class ForeignListTests
         return world;
     }
 
-    /// <summary>Returns a stopped cluster whose voters have the lines of clones.</summary>
+    /// <summary>Returns a stopped cluster whose voters are configured with the clone-N addresses.</summary>
     private ServerWorld Clone(int observers, bool isReconfigured, bool hasWildcard = false)
     {
         var world = Original(observers);

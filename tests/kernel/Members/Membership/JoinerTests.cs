@@ -4,7 +4,9 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Which servers serve clients although they are not members. ZooKeeper's tools wait for that before they add a server.</summary>
+/// <summary>
+/// When a server that is not yet a member serves clients. ZooKeeper's tools wait until a server serves before they add it.
+/// </summary>
 public sealed class JoinerTests : IDisposable
 {
     private static readonly TimeSpan LongEnough = TimeSpan.FromSeconds(10);
@@ -122,7 +124,7 @@ public sealed class JoinerTests : IDisposable
         // The first process keeps running, while the members are linked with the second.
         var first = world[4];
         var second = new ServerMember(world, first.Settings);
-        second.Start();   // the seed of a first start would repeat the disk id
+        second.Start();   // start once more, because a first start's seed would generate the same disk id again
         second.End(keeps: null);
         second.Disk = new();
         world.Replace(second);

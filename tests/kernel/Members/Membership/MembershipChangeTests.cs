@@ -14,7 +14,7 @@ public class MembershipChangeTests
         Assert.Equal(ErrorCode.Ok, (ErrorCode)reply.Error);
     }
 
-    /// <summary>Gives member 3 another address than that in the server lines, through the leader, member 1.</summary>
+    /// <summary>Sends a reconfig to the leader, member 1, that moves member 3 away from the address in its server line.</summary>
     private static void MoveThird(ServerWorld world)
     {
         world.Connect("operator", 1, isOperator: true);
@@ -180,7 +180,7 @@ public class MembershipChangeTests
         world.Isolate(1);
         world.Run(4 * world.Settings.ElectionTimeout);
         Assert.True(world[1].Server.Membership.IsJoint);
-        world.End(1, keeps: null);                                // otherwise it would request the same from the new leader
+        world.End(1, keeps: null);                                // otherwise it would forward the reconfig to the new leader
         world.Heal();
         world.Restart(1);
         world.Run(4 * world.Settings.ElectionTimeout);
@@ -323,7 +323,7 @@ public class MembershipChangeTests
         leader.Kill();
         other.Restart();
         trio.Advance(TimeSpan.FromSeconds(10));
-        Assert.Null(trio.Ensemble.Leader);                        // these two have forgotten a write, or never had it
+        Assert.Null(trio.Ensemble.Leader);                        // one running member lost the write, and the other never had it
         leader.Restart();
         trio.Until(() => trio.Ensemble.Leader is not null);
         Assert.True(Has(trio, trio.Leader, "/only-two-have-it"));
@@ -349,7 +349,7 @@ public class MembershipChangeTests
             member.Kill();
         wiped.Wipe();
         wiped.Restart();
-        var late = trio.Ensemble.Join();                          // with its empty data folder
+        var late = trio.Ensemble.Join();                          // also has an empty data directory
         trio.Advance(TimeSpan.FromSeconds(30));
         Assert.Null(trio.Ensemble.Leader);
         foreach (var member in trio.Members)

@@ -2,7 +2,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Reconfigs directly after the power of member 3 has failed. Its links stay up, so the leader has not noticed it.</summary>
+/// <summary>Reconfigs right after member 3 has lost power. Its links stay up, so the leader has not noticed the failure.</summary>
 public class ReconfigRoundTests
 {
     private readonly List<string> _notes = [], _replies = [];

@@ -33,14 +33,14 @@ public class ReconfigTests
     [Theory]
     [InlineData(null, "2,3", null)]                                          // one voter would be left
     [InlineData("server.2=member-2:2888:3888:observer;2181", "3", null)]     // likewise
-    [InlineData("server.4=member-4:2888;2181", null, null)]                  // two ports
+    [InlineData("server.4=member-4:2888;2181", null, null)]                  // no election port
     [InlineData("server.4=member-4:2888:3888;", null, null)]                 // an empty client port
     [InlineData("server.4=member-4:2888:3888:king;2181", null, null)]        // an unknown role
-    [InlineData("server.4=member-1:2888:3888;2181", null, null)]             // where member 1 is
-    [InlineData("server.300=member-4:2888:3888;2181", null, null)]           // no id
-    [InlineData("member-4", null, null)]                                     // no line
-    [InlineData(null, null, "server.1=member-1:2888:3888;2181")]             // one voter in all
-    [InlineData(null, null, "group.1=1:2:3")]                                // no hierarchy
+    [InlineData("server.4=member-1:2888:3888;2181", null, null)]             // the address of member 1
+    [InlineData("server.300=member-4:2888:3888;2181", null, null)]           // the id is out of range
+    [InlineData("member-4", null, null)]                                     // not a server line
+    [InlineData(null, null, "server.1=member-1:2888:3888;2181")]             // only one voter
+    [InlineData(null, null, "group.1=1:2:3")]                                // hierarchical quorums are not supported
     public void An_impossible_ensemble_is_refused(string? joining, string? leaving, string? members)
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);

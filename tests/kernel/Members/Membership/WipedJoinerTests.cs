@@ -2,7 +2,9 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Member 3 is removed, wiped and added again. The leader keeps a link with its former process, and gets late frames.</summary>
+/// <summary>
+/// Member 3 is removed, wiped and added again. The leader still has a link to its old process, and receives delayed frames from it.
+/// </summary>
 public class WipedJoinerTests
 {
     private readonly ServerWorld _world = new(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
@@ -19,7 +21,7 @@ public class WipedJoinerTests
     [InlineData("participant", 0)]
     [InlineData("participant", 1)]
     [InlineData("observer", 1)]
-    [InlineData("observer", 10)]   // it is added without a disk id, which a local operator cannot do with a voter
+    [InlineData("observer", 10)]   // added without a disk id, which a local operator may do only for an observer
     public void The_new_disk_becomes_the_member(string role, int electionTimeoutsOfLateFrames)
     {
         _world.Wait(_world.Settings.HeartbeatInterval);

@@ -19,7 +19,7 @@ public class CutLogTests
         world.Elect(1);
         for (var i = 0; i < 50; i++)
             world.Connect($"silent-{i}", 1);
-        world.Run(TimeSpan.FromSeconds(20));       // of 30 s: a ping adds an entry that ends the silence
+        world.Run(TimeSpan.FromSeconds(20));       // over half the 30 s timeout, so each ping now appends an entry
         world.Isolate(1);
         for (var i = 0; i < 50; i++)
         {
@@ -61,7 +61,7 @@ public class CutLogTests
         world.Run(TimeSpan.FromSeconds(2));
         Assert.Equal(clientStays ? ["client <- reconfig 3 Ok"] : [], _answers.Select(static answer => answer.Split(" zxid")[0]));
         Assert.All(world.All, static member => Assert.Equal("1 2", member.Server.Membership.ToString()));
-        Assert.Equal(LargestProposal(world[1]), LargestProposal(world[2]));     // the first decision is not carried along
+        Assert.Equal(LargestProposal(world[1]), LargestProposal(world[2]));     // the resent command omits the first decision
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public class CutLogTests
         world.Restart(3);
         world.Run(TimeSpan.FromSeconds(2));
         world.End(2, keeps: static () => true);
-        world.Client("client").Create("/x", "");   // this adds member 3
+        world.Client("client").Create("/x", "");   // committing this needs member 3
         world.Run(world.Settings.ElectionTimeout);
         Assert.Contains(_answers, static answer => answer.Contains("create /x Ok", StringComparison.Ordinal));
     }

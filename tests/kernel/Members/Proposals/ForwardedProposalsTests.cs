@@ -5,7 +5,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Proposals that are kept for the next leader stay in order and need no nested loops.</summary>
+/// <summary>Proposals that are kept for resending to the next leader stay in order, and managing them never takes quadratic time.</summary>
 public class ForwardedProposalsTests
 {
     /// <summary>The maximum number of visits for each proposal. A binary search needs about twenty.</summary>

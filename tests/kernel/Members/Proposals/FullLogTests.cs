@@ -46,7 +46,7 @@ public class FullLogTests
 
     [Theory]
     [InlineData(1, 2)]    // the clients of the leader keep the log full
-    [InlineData(2, 1)]    // those of a follower do
+    [InlineData(2, 1)]    // the clients of a follower keep it full
     [InlineData(2, 3)]
     [InlineData(2, 2)]
     public void Clients_of_every_member_are_served_while_those_of_one_keep_the_log_full(int busy, int calm)

@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Events that depend only on time, except for the end of sessions.</summary>
+/// <summary>Time-driven cleanup of containers and TTL znodes. Session expiry has its own tests.</summary>
 public class HousekeepingTests
 {
     private const int SystemZnodes = 4;
@@ -71,7 +71,10 @@ public class HousekeepingTests
         Assert.InRange(Array.IndexOf(client.Take(), "! NodeDeleted /c"), 0, 2 * Ring);
     }
 
-    /// <summary>No time passes, so no round begins. A client keeps the log full of multis, and each leaves 300 paths behind.</summary>
+    /// <summary>
+    /// No time passes, so no periodic cleanup starts. A client keeps the log full of multis, each of which leaves the empty containers of
+    /// 300 locks.
+    /// </summary>
     [Theory]
     [InlineData("/{0}", 12_000, 1 << 30)]
     [InlineData("/{0}/order/9", 40_000, 1 << 30)]

@@ -70,7 +70,7 @@ public class RollingLimitTests
         world.Run(4 * world.Settings.HeartbeatInterval);
         Assert.Contains("create /big Ok", string.Join('\n', AnswersTo("c")), StringComparison.Ordinal);
 
-        // Now a small member leads and sends a snapshot to another one.
+        // Now a member with the small limits leads, and sends a snapshot to the other such member.
         world.End(3, keeps: null);
         for (var i = 0; i < 400; i++)
         {

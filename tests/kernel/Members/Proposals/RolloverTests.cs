@@ -74,7 +74,7 @@ public class RolloverTests
         world.Wait(3);
         for (var i = 0; i < 40; i++)
             busy.Set("/a", $"{i}").SendAll();
-        // Half of the session timeout, two seconds, is in the log. The third second is lost, because only the former leader knew it.
+        // The log records two seconds of silence, half the timeout. The third second is lost, because it was only in the leader's memory.
         world.Wait(1.9);
         Assert.False(silent.IsClosedByServer);
         world.Wait(0.2);

@@ -82,7 +82,7 @@ public class UnflushedTests
         world.Client("writer").Create("/b", "second");
         world.Settle(until: () => replies.Count == 2);
         Assert.Equal(2, replies.Count);
-        // The follower does not learn of the commit. So, as with a large tree, no last snapshot waits for the journal.
+        // Hide the commit from the follower. As with a large tree, it then takes no shutdown snapshot, which would wait for the flush.
         world.Isolate(2);
         while (follower.Server.State != state)
             world.Run(world.Settings.HeartbeatInterval);

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Members;
 /// <summary>A silent session outlives its timeout while a member keeps clients waiting, but by at most three timeouts.</summary>
 public class PostponedExpiryTests
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);    // of the clients in a ServerWorld
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);    // the session timeout of ServerWorld clients
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private readonly ServerWorld _world = new(3, 0, new(), new(), static (_, _) => { }, static _ => { });

@@ -51,7 +51,7 @@ public class SessionTimeTests
     {
         var world = SoloWorld.Serving();
         var owner = world.Client(timeout: 10_000);
-        owner.Ping().SendAll().Expect("pong");                    // the client may act until 10 s
+        owner.Ping().SendAll().Expect("pong");                    // the client may rely on its session until t = 10 s
         world.Wait(1);
         var lost = owner.Reattach(timeout: 4000);            // the client never learns of the shorter timeout
         Assert.Equal(4000, lost.Timeout);
@@ -75,7 +75,7 @@ public class SessionTimeTests
     {
         var world = SoloWorld.Serving();
         var owner = world.Client(timeout: 10_000);
-        owner.Ping().SendAll().Expect("pong");                    // the client may act until 10 s
+        owner.Ping().SendAll().Expect("pong");                    // the client may rely on its session until t = 10 s
         world.Wait(1);
         owner.Reattach(timeout: 4000);                       // the reply is lost
         if (fromSnapshot)

@@ -10,10 +10,10 @@ namespace Quorate.Tests.Members;
 public class SilentSessionTests
 {
     [Theory]
-    [InlineData(31)]    // the write is the last that the log takes
+    [InlineData(31)]    // the write is the last one that fits in the log
     [InlineData(30)]
     [InlineData(20)]
-    [InlineData(60)]    // and here it waits for room first
+    [InlineData(60)]    // the write must wait for log space
     public void A_confirmed_write_keeps_its_session_alive_with_a_full_log(int writesBefore)
     {
         var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
@@ -70,7 +70,7 @@ public class SilentSessionTests
         var world = new ServerWorld(3, 0, new(), new(), (_, _) => { }, answers.Add);
         world.Elect(1);
         world.Connect("silent", 2);
-        world.Run(TimeSpan.FromSeconds(20));       // of 30 s: the log records the silence
+        world.Run(TimeSpan.FromSeconds(20));       // over half the 30 s timeout, so the log records the session as silent
         foreach (var member in world.All)
             member.IsDiskSlow = true;
         world.Client("silent").Create("/x", "");

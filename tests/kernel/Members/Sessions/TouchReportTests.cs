@@ -11,7 +11,7 @@ namespace Quorate.Tests.Members;
 /// </summary>
 public class TouchReportTests
 {
-    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(30);    // of the clients in a ServerWorld
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(30);    // the session timeout of ServerWorld clients
 
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
@@ -90,8 +90,8 @@ public class TouchReportTests
     }
 
     /// <summary>
-    /// The log has no space for the entry that ends a silence, so the report gets no reply. The report also names a session that needs no
-    /// entry.
+    /// The log has no space for the entry that marks a silent session as active again, so the report gets no reply. The same report also
+    /// lists a session that needs no such entry.
     /// </summary>
     [Fact]
     public void A_touch_report_that_must_wait_renews_all_its_sessions()
@@ -120,7 +120,7 @@ public class TouchReportTests
         foreach (var member in world.All)
             member.IsDiskSlow = false;
         world.Run(25 * Second);
-        Assert.True(IsOpen(world, "lively"));      // 33 s after the ping before the last
+        Assert.True(IsOpen(world, "lively"));      // 33 s after its second-to-last ping
         Assert.True(IsOpen(world, "before"));
         world.Run(6 * Second);
         Assert.False(IsOpen(world, "lively"));

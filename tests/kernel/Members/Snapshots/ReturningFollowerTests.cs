@@ -4,7 +4,7 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Member 3 returns within one term. It holds the no-op entry of its leader, and lacks later ones.</summary>
+/// <summary>Member 3 rejoins in the same term. It has its leader's no-op entry, but lacks later entries.</summary>
 public class ReturningFollowerTests
 {
     private readonly ServerWorld _world = new(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
@@ -83,7 +83,7 @@ public class ReturningFollowerTests
         _world.Settle();
     }
 
-    /// <summary>Lets the ensemble accept an empty disk of a member, and ends that member. Returns its former disk.</summary>
+    /// <summary>Replaces a member's disk with an empty one through a reconfig, then kills the member. Returns its old disk.</summary>
     private CrashingDisk ReplaceDisk(int id)
     {
         _world.End(id, keeps: null);
@@ -100,7 +100,9 @@ public class ReturningFollowerTests
         return former;
     }
 
-    /// <summary>Restarts member 3. Its recovery ends either before the leader's probe arrives, or between that and a heartbeat.</summary>
+    /// <summary>
+    /// Restarts member 3. It finishes recovery either before the leader's probe arrives, or after it and before a heartbeat.
+    /// </summary>
     private void Restart(bool hearsHeartbeatFirst)
     {
         _world.Heal();

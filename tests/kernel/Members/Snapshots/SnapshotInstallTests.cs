@@ -8,7 +8,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>A follower that installs a snapshot while its journal is still busy with the log before it.</summary>
+/// <summary>A follower that installs a snapshot while its journal is still writing older entries.</summary>
 public class SnapshotInstallTests
 {
     [Fact]
@@ -30,7 +30,7 @@ public class SnapshotInstallTests
         world.Run(4 * settings.HeartbeatInterval);
         Assert.True(world[1].Server.Raft.AwaitsSnapshot(follower.Id));
 
-        // The installer asserts that no segment was opened after the superblock had named the first one.
+        // The installer asserts that no segment is opened once the superblock has recorded the first segment of the new log.
         for (var before = follower.Server.Machine; follower.Server.Machine == before; follower.FinishDisk())
         {
             world.Deliver(late.Dequeue());
@@ -114,7 +114,7 @@ public class SnapshotInstallTests
         Assert.Equal(BackupStage.Writing, backup.Stage);
         var abandoned = backup.Snapshot;
 
-        // The leader's snapshot becomes small, so that it overtakes that of the backup.
+        // Shrink the leader's snapshot, so that it is installed before the backup's snapshot is complete.
         world.Cut(1, 3);
         paths.ForEach(path => world.Client("writer").Set(path, ""));
         Write(world, 150);

@@ -55,7 +55,7 @@ public class SnapshotRepairTests
     public void Only_the_first_of_two_senders_is_followed()
     {
         var first = _world[BeginTransfer()];
-        first.IsDiskSlow = true;   // the portions of the second arrive in the middle
+        first.IsDiskSlow = true;   // so that the second sender's chunks arrive mid-transfer
         _world.Run(_world.Settings.ElectionTimeout);
         first.IsDiskSlow = false;
         AssertRepaired();
@@ -98,7 +98,7 @@ public class SnapshotRepairTests
         Assert.DoesNotContain(_world[3].Disk.Files, static file => file.Kind == DiskFileKind.Snapshot);
     }
 
-    /// <summary>Delivers the first portion of a snapshot to the corrupt member, and returns its sender.</summary>
+    /// <summary>Delivers the first snapshot chunk to the corrupt member, and returns its sender.</summary>
     private int BeginTransfer()
     {
         _world.Settle();

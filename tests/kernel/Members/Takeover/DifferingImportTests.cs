@@ -42,7 +42,7 @@ public class DifferingImportTests
         late.TakeOver(1);
         Assert.True(world.StepUntil(() => HaveServedOnly('a', [late]) && world.Agree()));
 
-        // The copy is a data folder: a server on it has the old state, and finds the difference again.
+        // The set-aside copy is a complete data directory: a server started on it has the old state, and detects the difference again.
         late.Stop();
         var files = FilesOf(late);
         var copies = files.FindAll(static file => file.IsSetAside && file.Kind != DiskFileKind.SetAsideManifest)
@@ -113,7 +113,10 @@ public class DifferingImportTests
                 }
             }, iter: 150);
 
-    /// <summary>The ephemeral of an unknown session is created by transaction 3. A member imports up to some point, and follows.</summary>
+    /// <summary>
+    /// Transaction 3 creates an ephemeral for an unknown session. Each member imports a different prefix of the history, and tails
+    /// ZooKeeper's log for the rest.
+    /// </summary>
     [Fact]
     public void An_orphaned_ephemeral_leaves_the_same_state_wherever_the_import_ends()
     {

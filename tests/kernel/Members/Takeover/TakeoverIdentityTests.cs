@@ -158,7 +158,7 @@ public class TakeoverIdentityTests
         return member;
     }
 
-    /// <summary>Lets members take over. The last of several comes late, so the first leader does not know its disk id.</summary>
+    /// <summary>Runs a takeover. With three or more members the last one is late, so the first leader does not know its disk id.</summary>
     private static Follower[] Ensemble(TakeoverWorld world, char site, uint epoch, params int[] ids)
     {
         var early = ids.Length < 3 ? ids.Length : ids.Length - 1;

@@ -12,8 +12,8 @@ public class TakeoverTests
     private static readonly Limits Small = new() { FrameBytes = 16 << 10, LogRingBytes = 256 << 10, LogRingEntries = 256 };
 
     /// <summary>
-    /// A member has a part of the first epoch, or the committed part and some of the second. It writes a snapshot and is imported somewhere
-    /// on the way.
+    /// One ZooKeeper server's history: a prefix of epoch 1, or the committed part of epoch 1 plus a prefix of epoch 2. The plan also says
+    /// at which transactions the server writes a snapshot and is imported.
     /// </summary>
     private sealed record Plan(bool IsInSecondEpoch, int Length, int SnapshotAt, int ImportAt, bool LosesPower);
 

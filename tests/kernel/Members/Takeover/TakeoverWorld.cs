@@ -70,7 +70,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
     /// <summary>Whether all running members serve clients, with the same state.</summary>
     public bool Agree() => Agree([.. _running]);
 
-    /// <summary>Whether some members serve clients, with the same state.</summary>
+    /// <summary>Whether all the given members serve clients and have the same state.</summary>
     public static bool Agree(Follower[] members) => members.All(static member => member.Server.State == ServerState.Serving)
         && members.DistinctBy(static member => member.Server.Machine.Digest).Count() == 1;
 
@@ -108,10 +108,10 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
 
         public MemoryDisk Disk { get; }
 
-        /// <summary>The site with whose members the next start links this one.</summary>
+        /// <summary>The member's site. When it next starts, it connects only to members of the same site.</summary>
         public char Site { get; set; }
 
-        /// <summary>The warnings and errors of all its runs.</summary>
+        /// <summary>The warnings and errors that the member has logged, across restarts.</summary>
         public List<string> Warnings { get; } = [];
 
         public void CatchUp(bool hasEnded = false)
@@ -124,7 +124,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Assert.Null(_tail.Interruption);
         }
 
-        /// <summary>Takes over. If the power fails, it does so directly afterwards, and the member starts again.</summary>
+        /// <summary>Takes over from ZooKeeper. With <paramref name="losesPower"/>, the member then loses power and restarts.</summary>
         public void TakeOver(uint acceptedEpoch, bool losesPower = false)
         {
             CatchUp(hasEnded: true);
@@ -138,7 +138,9 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Join();
         }
 
-        /// <summary>Passes on the end of ZooKeeper directly behind its last transactions, before they are appended.</summary>
+        /// <summary>
+        /// Requests the takeover right after submitting ZooKeeper's last transactions, without waiting until they are appended.
+        /// </summary>
         public void TakeOverAtOnce(uint acceptedEpoch)
         {
             Post(InputKind.Operator, (ulong)OperatorRequest.Import, [.. _source.Read(_tail, hasEnded: true).SelectMany(static it => it)]);
@@ -146,7 +148,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Join();
         }
 
-        /// <summary>Loses the frames that are on their way to this member.</summary>
+        /// <summary>Drops the frames that are in flight to this member.</summary>
         public void LoseFrames()
         {
             var others = _inputs.Where(static input => input.Kind != InputKind.PeerFrame).ToList();
@@ -154,7 +156,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             others.ForEach(_inputs.Enqueue);
         }
 
-        /// <summary>Ends the member by a power failure.</summary>
+        /// <summary>Stops the member by cutting its power.</summary>
         public void Stop()
         {
             foreach (var other in _links.Values)
@@ -170,7 +172,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Join();
         }
 
-        /// <summary>Links two members, in the place of the links that they have for each other's id.</summary>
+        /// <summary>Connects two members, replacing any link that either has to a server with the other's id.</summary>
         public void Link(Follower other)
         {
             foreach (var (one, id) in new[] { (this, other._settings.Id), (other, _settings.Id) })

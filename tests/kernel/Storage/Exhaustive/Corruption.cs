@@ -5,9 +5,9 @@ namespace Quorate.Tests.Storage;
 
 /// <summary>A single fault of a flushed file, or the loss of the tail mark together with segments.</summary>
 /// <param name="Name">The file.</param>
-/// <param name="Result">What remains of it; null if it is deleted.</param>
+/// <param name="Result">The file after the fault; null if it is deleted.</param>
 /// <param name="Offset">Where the fault begins.</param>
-/// <param name="How">What has happened there.</param>
+/// <param name="How">A description of the fault, for failure messages.</param>
 internal sealed record Corruption(DiskFile Name, FileImage? Result, int Offset, string How)
 {
     private const byte Garbage = 0x55;
@@ -48,7 +48,9 @@ internal sealed record Corruption(DiskFile Name, FileImage? Result, int Offset, 
         }
     }
 
-    /// <summary>Returns the losses of the tail mark together with the newest segment, the two newest, and so on up to all.</summary>
+    /// <summary>
+    /// Returns faults that delete the tail mark along with the newest segment, the two newest, and so on up to all segments.
+    /// </summary>
     public static IEnumerable<Corruption> LossesOfEnd(DiskImage disk)
     {
         DiskFile[] segments =

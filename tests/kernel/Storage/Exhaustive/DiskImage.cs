@@ -31,7 +31,7 @@ internal sealed class DiskImage(FileImage[] files)
             EffectKind.DiskWrite => With(name, file.Write((int)request.Place.Offset, bytes)),
             EffectKind.DiskFlush when !file.IsFlushed => With(name, FileImage.Flushed(name, file.Bytes)),
             EffectKind.DiskDrop => With(name, null),
-            // Recovery reads only the names of the copies. Without their content, more histories end in the same state.
+            // Recovery reads only the names of set-aside copies. Omitting their content merges more states, which shrinks the search.
             EffectKind.DiskSetAside => With(name.ToSetAside(), FileImage.Flushed(name.ToSetAside(), [])),
             _ => this,
         };
@@ -45,7 +45,7 @@ internal sealed class DiskImage(FileImage[] files)
         _ => [],
     };
 
-    /// <summary>Returns every combination of what a power failure can leave of each file.</summary>
+    /// <summary>Returns every disk state that a power failure can leave: all combinations of each file's possible outcomes.</summary>
     public IEnumerable<(DiskImage Disk, string Loss)> AfterPowerFailure()
     {
         if (Array.Find(files, static file => !file.IsFlushed) is not { } unflushed)

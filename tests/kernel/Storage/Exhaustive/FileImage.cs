@@ -20,7 +20,7 @@ internal sealed class FileImage(DiskFile name, byte[] bytes, byte[] flushed)
 
     public ulong Hash => _hash ??= HashOf(bytes) + (IsFlushed ? 0 : 3 * HashOf(flushed));
 
-    /// <summary>Each single fault that this file can suffer. Many disks share the file, so the list is kept.</summary>
+    /// <summary>Every single fault that this file can suffer. Cached, because many disk images share the file.</summary>
     public IReadOnlyList<Corruption> Corruptions => field ??= [.. Corruption.AllOf(this)];
 
     public static FileImage Flushed(DiskFile name, byte[] bytes) => new(name, bytes, bytes);
@@ -32,7 +32,9 @@ internal sealed class FileImage(DiskFile name, byte[] bytes, byte[] flushed)
         return new(name, written, flushed);
     }
 
-    /// <summary>Returns all that a power failure can leave: the old file, or the new length with any of the new sectors.</summary>
+    /// <summary>
+    /// Returns every outcome of a power failure: the old file, or the new length with any subset of the unflushed sectors.
+    /// </summary>
     public IEnumerable<(FileImage File, string Loss)> AfterPowerFailure()
     {
         yield return (Flushed(name, flushed), $", {this} loses all unflushed writes");

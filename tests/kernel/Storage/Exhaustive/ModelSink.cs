@@ -12,7 +12,7 @@ internal sealed class ModelSink(bool isAlone) : IRecoverySink
 
     public bool NeedsHistory { get; init; }
 
-    /// <summary>A log of which everything delivered must be a part, even if recovery discards it later; null for any.</summary>
+    /// <summary>If set, every delivered entry must belong to this log, even if recovery discards the entry later.</summary>
     public ModelLog? Within { get; init; }
 
     public void Superblock(SuperblockState state) { }

@@ -65,7 +65,9 @@ internal sealed class RecoveryOracle(bool isSingleServer)
 
     private static bool IsOfTornSlot(string note) => note == RecoveryText.SlotRepaired(0) || note == RecoveryText.SlotRepaired(1);
 
-    /// <summary>Returns whether a member has some entries, or knows that it must not vote as if it had never had them.</summary>
+    /// <summary>
+    /// Returns whether the member still has the entries, or has a repair target that stops it from voting as if it never had them.
+    /// </summary>
     private static bool Remembers(ModelLog log, RepairTarget target, ModelLog entries)
     {
         if (log.StartsWith(entries) || target.IsUnknown)

@@ -9,7 +9,7 @@ internal enum StorageStep
     AppendTwo,
     /// <summary>Appends an entry, and leaves the first disk requests in flight during the next step.</summary>
     BeginAppend,
-    /// <summary>A new leader lacks the same entries as the member, and appends one.</summary>
+    /// <summary>A new leader is elected with the same log as the member, and appends an entry.</summary>
     NewLeader,
     /// <summary>A new leader has the first of the entries that the member lacks, and appends another one.</summary>
     NewLeaderAhead,
@@ -33,7 +33,7 @@ internal enum StorageOrigin
     /// <summary>A member has completed its first start.</summary>
     Started,
     Empty,
-    /// <summary>A tool has written a superblock that counts no start.</summary>
+    /// <summary>An import tool has written the superblock, with a start count of zero.</summary>
     Imported,
 }
 

@@ -5,8 +5,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// A member's storage from one start to the next crash. The components are the real ones. The order in which LogWriter, Checkpointer and
-/// SnapshotInstaller call them is a model.
+/// A member's storage from one start to the next crash. It uses the real storage components, but only models the order in which LogWriter,
+/// Checkpointer and SnapshotInstaller call them.
 /// </summary>
 internal sealed class StorageProcess
 {
@@ -49,7 +49,7 @@ internal sealed class StorageProcess
         var wasWritingSuperblock = state.Disk.Files.Any(static file => file is { Name.Kind: DiskFileKind.Superblock, IsFlushed: false });
         if (_superblock.State.Starts == 0)
             WriteSuperblock(scope.FirstSuperblock);
-        else if (_owed.WasCorrupted || wasWritingSuperblock)   // otherwise it would only count the start, and keep equal states apart
+        else if (_owed.WasCorrupted || wasWritingSuperblock)   // otherwise skip the write, so that the search can merge equal states
             WriteSuperblock(_superblock.State);
         _owed = _owed with { HasStarted = true };
         _mayWriteJournal = true;
@@ -99,7 +99,7 @@ internal sealed class StorageProcess
 
     private bool LacksTwoEntries => _cluster.Leader.StartsWith(_log) && _cluster.Leader.Count >= _log.Count + 2;
 
-    /// <summary>Elects a leader that has the first entries of a log, and then one of its own term.</summary>
+    /// <summary>Elects a leader whose log is the first <paramref name="count"/> entries of a log, plus one entry of its own term.</summary>
     private bool TryElect(ModelLog log, int count)
     {
         if (count < 0 || !log.Take(count).StartsWith(_cluster.Committed))

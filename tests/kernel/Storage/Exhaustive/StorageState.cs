@@ -2,15 +2,17 @@ using System.Collections.Immutable;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>What the rest of the cluster knows, and so what survives a crash of the member.</summary>
+/// <summary>The state of the rest of the cluster, which survives the member's crashes.</summary>
 /// <param name="Term">The term of the leader.</param>
 /// <param name="Leader">The log of the leader.</param>
 /// <param name="Committed">The entries that every later leader has.</param>
 internal readonly record struct ClusterModel(uint Term, ModelLog Leader, ModelLog Committed);
 
-/// <summary>What recovery owes.</summary>
+/// <summary>The guarantees that recovery must meet, given the history so far.</summary>
 /// <param name="Acknowledged">The entries that the member has acknowledged, and which no leader has replaced.</param>
-/// <param name="Marked">Those of them that were followed by another flushed batch, or by an idle period.</param>
+/// <param name="Marked">
+/// The acknowledged entries that a flush mark covers, because another flushed batch or an idle period followed.
+/// </param>
 internal readonly record struct Obligations(ModelLog Acknowledged, ModelLog Marked)
 {
     /// <summary>Whether the member has completed its first start, and so may have voted.</summary>
@@ -26,7 +28,7 @@ internal readonly record struct Obligations(ModelLog Acknowledged, ModelLog Mark
     public bool MayNotKnowEnd { get; init; }
 }
 
-/// <summary>A moment of a history, without the memory of the process. The events that led to it are listed newest first.</summary>
+/// <summary>A point in a history, without the process's in-memory state. The events that led to it are listed newest first.</summary>
 internal sealed record StorageState(DiskImage Disk, ClusterModel Cluster, Obligations Owed, ImmutableStack<object> Events)
 {
     public StorageState After(object happening, DiskImage disk) => this with { Disk = disk, Events = Events.Push(happening) };

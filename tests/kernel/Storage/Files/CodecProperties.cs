@@ -99,7 +99,7 @@ public class CodecProperties
     [Fact]
     public void The_chain_depends_on_every_part_of_every_entry()
     {
-        // The time 0 is that of ZooKeeper's transactions, whose chain value depends on the index alone.
+        // Exclude time 0: it marks transactions imported from ZooKeeper, whose chain value depends on the index alone.
         var times = Gen.Long.Where(static time => time != 0);
         Gen.Select(Gen.ULong, Gen.ULong, Gen.UInt, times, Gen.Byte.Array[1, 40], Gen.Int[0, 4]).Sample((previous, index, term, time,
             body, part) =>

@@ -24,7 +24,7 @@ public class JournalReaderTests
         }
 
         public LogIndex Next { get; set; } = new(1);
-        public int Room { get; set; } = int.MaxValue;   // the number of entries that it accepts at once
+        public int Room { get; set; } = int.MaxValue;   // the maximum number of entries accepted per read
         public List<(LogPosition At, string Body)> Portion { get; } = [];
         public List<string> Bodies { get; } = [];
         public JournalReadResult Reading { get; private set; }
@@ -300,7 +300,7 @@ public class JournalReaderTests
                             {
                                 var seen = followers.Select(follower => follower.Portion.Count).ToArray();
                                 folder.PerformOne();
-                                // The reader delivers the log of that moment.
+                                // Delivered entries must match the log as it is when the read completes.
                                 foreach (var (follower, before) in followers.Zip(seen))
                                     foreach (var entry in follower.Portion.Skip(before))
                                         Assert.Equal(log[(int)entry.At.Index.Value - 1], entry);
@@ -333,7 +333,7 @@ public class JournalReaderTests
                             folder.Disk.Take(folder.Effects);
                             break;
                         case Operation.Restart:
-                            Do(Operation.Append, size);   // a truncation affects reads with the next appended entry
+                            Do(Operation.Append, size);   // a truncation reaches the disk only with the next append
                             folder.Settle();
                             var oldest = Oldest();
                             if (oldest.Value > 1)

@@ -53,7 +53,7 @@ public class RecoveryProperties
             var next = new StorageHarness(folder.Disk.Copy());
             next.Disk[DiskFileKind.Journal, 1] = whole[..cut];
             var survivors = ends.Count(end => end <= cut);
-            // The mark covers five entries. The last three were flushed, but no remaining data show that.
+            // The mark covers five entries. The last three were flushed too, but nothing left on the disk proves it.
             if (survivors < 5)
             {
                 Assert.Equal(RecoveryResult.Refused, next.Recover());
@@ -205,7 +205,7 @@ public class RecoveryProperties
                     Assert.True(repairTarget.IsUnknown
                         || mark.Index.Value >= witnessed && mark == history.PositionOf((int)mark.Index.Value), where);
 
-                    // The result stays the same after more crashes. With the true history up to the mark, the folder is valid again.
+                    // Another crash does not change the result. Appending the original entries up to the target completes the repair.
                     next.Disk.Crash(() => sector % 2 == 0);
                     next = next.Restarted();
                     Assert.Equal(repairTarget, next.Superblock.State.RepairTarget);
@@ -273,7 +273,7 @@ public class RecoveryProperties
         }
     }
 
-    // All bytes of the records, but fewer of the preamble, which contains no entries.
+    // Every offset within the records, but only a sample of the preamble, which contains no entries.
     private static IEnumerable<int> Cuts(int end)
     {
         for (var cut = 0; cut < end; cut += cut < SegmentHeader.RecordsAt - 128 ? 64 : 1)

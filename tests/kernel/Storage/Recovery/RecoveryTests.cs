@@ -126,7 +126,7 @@ public class RecoveryTests
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("journal segment 1 was written by another member", next.Recovery.Refusal);
-        // The refused start has linked the two folders, so the next one needs the journal's id.
+        // The failed start has already paired dataDir with dataLogDir, so the remedy must leave the journal's id file in place.
         Assert.Contains("move only journal-* and tailmark out of dataLogDir", next.Recovery.Refusal);
     }
 
@@ -419,7 +419,7 @@ public class RecoveryTests
         Assert.Null(next.Recovery.Corruption);
     }
 
-    /// <summary>A server looks for the newest membership in these records.</summary>
+    /// <summary>A server searches these records for the newest membership, so a truncated entry could give it the wrong one.</summary>
     [Fact]
     public void The_records_reported_after_a_corrupt_one_do_not_include_truncated_entries()
     {

@@ -108,7 +108,7 @@ public class RepairTargetTests
     {
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record
-        Rot(folder, 3);                                                                        // shows that there was a second
+        Rot(folder, 3);                                                                        // its header proves that entry 2 existed
         var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Equal(["a"], next.Bodies);
         Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
@@ -134,7 +134,7 @@ public class RepairTargetTests
         next.Append(5, "b").Settle().Append(5, "c").Settle().Append(5, "d").Settle();
         var segment = next.Disk[DiskFileKind.Journal, 2];
         segment[SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;                              // destroys the record of c
-        segment[SegmentHeader.RecordsAt + 2 * OneRecord + JournalRecord.HeaderBytes] ^= 1;   // shows only the index of c
+        segment[SegmentHeader.RecordsAt + 2 * OneRecord + JournalRecord.HeaderBytes] ^= 1;   // d's header reveals only c's index
         Assert.Equal(RepairTarget.Until(next.Last), Of(Started(next, RecoveryResult.Corrupt)));
     }
 
@@ -146,7 +146,7 @@ public class RepairTargetTests
         folder.Append(4, new string('k', 600), new string('l', 600), new string('m', 600)).Submit();
         folder.PerformOne();
         var sector = 0;
-        folder.Disk.Crash(() => sector++ != 1);   // a sector of the second one is lost
+        folder.Disk.Crash(() => sector++ != 1);   // the second unflushed sector is lost
         Rot(folder, 5);
         var next = Started(folder, RecoveryResult.Corrupt);
         Assert.InRange(Of(next).Position.Index.Value, mark.Index.Value, mark.Index.Value + 1);

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Storage;
 /// <summary>A member never deletes the last copy of its data (kernel/docs/design/storage.md#files-set-aside).</summary>
 public class SetAsideTests
 {
-    /// <summary>Returns a folder with a snapshot of ten entries, and two more entries in segments of their own.</summary>
+    /// <summary>Returns a data directory with a snapshot of ten entries, followed by two more entries in the journal.</summary>
     private static StorageHarness WithSnapshot()
     {
         var folder = TenEntries(segmentBytes: 8280);
@@ -22,7 +22,7 @@ public class SetAsideTests
         return folder;
     }
 
-    /// <summary>Returns the files that are set aside, as a folder of their own.</summary>
+    /// <summary>Returns the set-aside files as a separate data directory.</summary>
     private static CrashingDisk SetAsideOf(CrashingDisk disk)
     {
         var folder = new CrashingDisk();

@@ -5,9 +5,9 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// Truncated entries stay on the disk, and only the header of a later segment says that they do not count. If that header is lost, they
-/// must not take the place of the entries that replaced them (kernel/docs/design/storage.md#truncation). The exhaustive search
-/// covers single faults; this property combines several.
+/// Truncated entries stay on the disk, and only a later segment's header marks them as invalid. If that header is lost, recovery must not
+/// mistake them for the entries that replaced them (kernel/docs/design/storage.md#truncation). The exhaustive search covers single faults;
+/// this property combines several.
 /// </summary>
 public class TruncatedEntriesTests
 {
@@ -42,7 +42,7 @@ public class TruncatedEntriesTests
         }, iter: 500);
     }
 
-    /// <summary>Returns the folder, and the positions of its log by index.</summary>
+    /// <summary>Writes the batches. Returns the storage, and the log positions by index.</summary>
     private static (StorageHarness Folder, List<LogPosition> Log) Written(long segmentBytes, Batch[] batches)
     {
         var folder = StorageHarness.Founded(segmentBytes, isAlone: false);

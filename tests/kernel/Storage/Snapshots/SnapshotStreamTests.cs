@@ -9,7 +9,7 @@ public class SnapshotStreamTests
 {
     private static readonly string[] Records = [.. Enumerable.Range(0, 900).Select(i => $"record {i} {new string('x', i % 700)}")];
 
-    /// <summary>A sender, a receiver, and the parts between them.</summary>
+    /// <summary>A snapshot sender and receiver. The test carries the data between them.</summary>
     private sealed class Transfer
     {
         public const int ChunkBytesMax = 4 << 20;
