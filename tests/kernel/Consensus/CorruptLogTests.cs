@@ -8,7 +8,7 @@ namespace Quorate.Tests.Consensus;
 public class CorruptLogTests
 {
     [Fact]
-    public void A_corrupt_member_votes_by_the_log_that_it_had()
+    public void A_corrupt_member_judges_candidates_by_its_log_before_the_corruption()
     {
         var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world.Stop(1);
@@ -35,7 +35,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_corrupt_member_is_no_candidate_before_its_repair_is_complete()
+    public void A_corrupt_member_does_not_campaign_until_it_is_repaired()
     {
         var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world.Stop(1);
@@ -82,7 +82,7 @@ public class CorruptLogTests
 
     /// <summary>Otherwise a member whose log buffer is full would fetch the same frame on every round trip.</summary>
     [Fact]
-    public void A_reply_that_restores_no_entry_is_not_followed_by_another_request_at_once()
+    public void A_repair_reply_that_restores_no_entry_triggers_no_immediate_retry()
     {
         var world = CorruptVoters(observerHasAll: true, entries: 8, limits: null);
         var (corrupt, observer) = (world[1], world[4]);
@@ -211,7 +211,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void Entries_acknowledged_before_a_second_loss_do_not_repair_it()
+    public void Acknowledgements_from_before_a_second_corruption_do_not_complete_its_repair()
     {
         var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         var early = new SavedDisk { Term = disk.Term, Vote = disk.Vote, Commit = new(1) };
@@ -305,7 +305,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_member_that_returns_with_another_disk_does_not_count()
+    public void A_member_that_returns_with_another_disk_does_not_count_toward_a_quorum()
     {
         var world = new RaftWorld(3);
         world.Elect(1).Propose("a");
@@ -401,7 +401,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_response_to_a_round_does_not_count_for_another_disk_of_that_member()
+    public void A_confirmation_round_response_does_not_count_for_another_disk_of_that_member()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);

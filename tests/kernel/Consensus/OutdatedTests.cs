@@ -84,7 +84,7 @@ public class OutdatedTests
 
     /// <summary>A clean shutdown can lose such entries if members have different <c>FlushBeforeReply</c> settings.</summary>
     [Fact]
-    public void Entries_acknowledged_before_their_flush_do_not_count_against_a_member()
+    public void Losing_entries_acknowledged_before_their_flush_does_not_mark_a_disk_outdated()
     {
         var world = new RaftWorld(3, settings: new() { FlushBeforeReply = false });
         world.Elect(1).Propose("a");
@@ -115,7 +115,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void A_late_notice_stops_neither_a_member_with_the_entry_nor_another_disk_with_its_id()
+    public void An_outdated_notice_is_ignored_if_the_member_has_the_entry_or_a_different_disk()
     {
         var world = Written();
         var end = world[2].Raft.Log.LastPosition;
@@ -125,7 +125,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void Entries_truncated_by_a_later_leader_prove_nothing_after_a_restart()
+    public void Entries_truncated_by_a_later_leader_do_not_mark_a_disk_outdated_after_a_restart()
     {
         var world = Written();
         var (member, at) = (world[3], world[3].Raft.Log.LastPosition);
@@ -138,7 +138,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void Entries_acknowledged_by_this_process_prove_nothing()
+    public void Entries_acknowledged_since_the_last_start_do_not_mark_a_disk_outdated()
     {
         var world = Written();
         var (member, at) = (world[3], world[3].Raft.Log.LastPosition);
@@ -170,7 +170,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void A_member_that_acknowledges_before_commitment_is_known_to_have_the_committed_entries()
+    public void Acknowledgements_ahead_of_the_commit_index_are_recorded_once_they_are_committed()
     {
         var acknowledged = new AcknowledgedEntries();
         for (var index = 1ul; index <= 10; index++)
@@ -181,7 +181,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void A_member_that_knows_its_corruption_is_repaired()
+    public void A_member_under_repair_is_repaired_instead_of_stopped_as_outdated()
     {
         var world = Written();
         var disk = world[3].Saved;

@@ -91,7 +91,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void The_only_voter_is_elected_again_in_the_middle_of_a_change()
+    public void A_sole_voter_is_reelected_after_a_restart_during_a_membership_change()
     {
         var world = new RaftWorld(1, observers: 1);
         var leader = world.Elect(1);

@@ -20,33 +20,33 @@ namespace Quorate.Tests.Consensus;
 public class StateSpaceTests
 {
     [Fact]
-    public void Two_members_from_their_first_start() => Explore(
+    public void Raft_is_safe_for_two_new_members() => Explore(
         new(2), depth: 13, new() { Timeouts = 3, Losses = 1, Crashes = 1, Proposals = 1 },
         Reached.Leader | Reached.LaterLeader | Reached.NewCommit);
 
     [Fact]
-    public void Three_members_from_their_first_start() =>
+    public void Raft_is_safe_for_three_new_members() =>
         Explore(new(3), depth: 8, new() { Timeouts = 2, Losses = 1, Crashes = 1 }, Reached.Leader);
 
     [Fact]
-    public void Three_members_from_their_first_start_while_nothing_is_lost() =>
+    public void Raft_is_safe_for_three_new_members_without_message_loss() =>
         Explore(new(3), depth: 12, new() { Timeouts = 2 }, Reached.Leader | Reached.LaterLeader | Reached.NewCommit);
 
     [Fact]
-    public void Three_members_whose_leader_has_a_new_entry() => Explore(
+    public void Raft_is_safe_while_the_leader_replicates_an_entry() => Explore(
         new(3) { Prepare = Elect }, depth: 6, new() { Timeouts = 2, Losses = 2, Crashes = 1, Proposals = 1 }, Reached.Commit);
 
     [Fact]
-    public void Three_members_whose_leader_has_a_new_entry_with_another_candidate() => Explore(
+    public void Raft_is_safe_when_an_election_interrupts_replication() => Explore(
         new(3) { Prepare = Elect }, depth: 10, new() { Elections = 1, Losses = 1, Proposals = 1 },
         Reached.Commit | Reached.LaterLeader | Reached.NewCommit);
 
     [Fact]
-    public void A_deposed_leader_with_its_own_entry_and_two_candidates() =>
+    public void Raft_is_safe_when_two_candidates_challenge_a_leader_with_an_unreplicated_entry() =>
         Explore(Deposed, depth: 8, new() { Elections = 2, Losses = 1, Crashes = 1 }, Reached.LaterLeader);
 
     [Fact]
-    public void A_deposed_leader_with_its_own_entry() =>
+    public void Raft_is_safe_when_a_leader_with_an_unreplicated_entry_is_deposed() =>
         Explore(Deposed, depth: 10, new() { Elections = 1, Losses = 1, Crashes = 1 }, Reached.LaterLeader | Reached.NewCommit);
 
     private static readonly InitialState Deposed = new(3)

@@ -207,7 +207,7 @@ public class ThesisTests
 
     /// <summary>§4.3: during joint consensus, a majority of only one configuration cannot elect a leader.</summary>
     [Fact]
-    public void An_election_needs_a_majority_of_both()
+    public void An_election_during_joint_consensus_needs_a_majority_of_both_configurations()
     {
         var world = new RaftWorld(3, observers: 2);
         var leader = world.Elect(1);
@@ -373,7 +373,7 @@ public class ThesisTests
 
     /// <summary>§6.4: a read waits for the no-op entry and for a confirmation that started after the request.</summary>
     [Fact]
-    public void No_round_is_confirmed_before_the_opening_entry_is_applied()
+    public void ReadIndex_is_not_confirmed_before_the_leaders_no_op_is_applied()
     {
         var world = new RaftWorld(3);
         world.Elect(1).Propose("a");

@@ -12,16 +12,16 @@ public class FarZoneTests
     [InlineData(1, 2, 30)]
     [InlineData(1, 3, 150)]
     [InlineData(3, 1, 150)]
-    public void A_sync_at_one_of_three_voters_takes_one_round_trip_whatever_else_is_under_way(int leader, int follower, int milliseconds) =>
+    public void A_sync_at_one_of_three_voters_takes_one_round_trip_despite_other_requests(int leader, int follower, int milliseconds) =>
         Assert.InRange(LongestSync(LedBy(leader), follower, other: 6 - leader - follower), milliseconds, milliseconds + 6);
 
     [Theory]
     [InlineData(5, 0), InlineData(4, 0), InlineData(4, 1)]
-    public void A_sync_takes_two_round_trips_if_its_member_and_the_leader_are_no_quorum(int members, int observers) =>
+    public void A_sync_takes_two_round_trips_if_its_member_and_the_leader_are_not_a_quorum(int members, int observers) =>
         Assert.InRange(LongestSync(new(new int[members], observers), follower: 4, other: 1), 300, 311);
 
     [Fact]
-    public void The_rounds_of_an_observer_delay_no_sync_at_a_voter() =>
+    public void Confirmation_rounds_for_an_observer_do_not_delay_a_sync_at_a_voter() =>
         Assert.InRange(LongestSync(new(new int[4], observers: 1), follower: 1, other: 4), 150, 156);
 
     /// <summary>Returns the worst latency of many syncs, in milliseconds. Each member on the path may batch requests for 5 ms.</summary>
@@ -48,7 +48,7 @@ public class FarZoneTests
 
     [Theory]
     [InlineData(0), InlineData(1), InlineData(3)]
-    public void A_close_is_answered_although_the_refusal_of_its_touch_arrives_before_its_entry(int writesBefore)
+    public void CloseSession_is_answered_even_if_the_leader_rejects_a_touch_before_the_close_is_replicated(int writesBefore)
     {
         var (zones, replies) = (LedBy(1), new List<string>());
         zones.World.Connect("closer", 3);
@@ -73,7 +73,7 @@ public class FarZoneTests
     }
 
     [Fact]
-    public void The_answer_to_a_later_report_confirms_no_touch_of_a_lost_one()
+    public void The_response_to_a_later_touch_report_does_not_confirm_a_lost_report()
     {
         var zones = LedBy(1);
         var (answers, reports) = (new List<string>(), 0);
@@ -92,7 +92,7 @@ public class FarZoneTests
     }
 
     [Fact]
-    public void A_snapshot_of_25_MB_takes_little_more_than_its_bytes_need()
+    public void A_snapshot_of_25_MB_is_transferred_at_nearly_the_link_bandwidth()
     {
         var zones = WithFarMemberBehind(megabytes: 25);
         Assert.InRange(Transfer(zones).TotalSeconds, 2.5, 3.1);
@@ -103,7 +103,7 @@ public class FarZoneTests
     }
 
     [Fact]
-    public void A_snapshot_on_a_slow_link_costs_no_leader_although_the_majority_needs_its_receiver()
+    public void The_leader_survives_a_slow_snapshot_transfer_to_a_member_that_its_majority_needs()
     {
         var zones = WithFarMemberBehind(megabytes: 6);
         zones.BytesPerSecond = 1_000_000;

@@ -116,7 +116,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void A_member_that_cannot_win_is_tried_ever_more_rarely()
+    public void Leadership_transfers_to_a_member_that_cannot_win_back_off()
     {
         var zones = new Zones([1, 0, 0])
         {
@@ -127,7 +127,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void A_member_that_crashes_whenever_it_leads_is_tried_ever_more_rarely()
+    public void Leadership_transfers_to_a_member_that_crashes_as_leader_back_off()
     {
         var zones = new Zones([1, 0, 0]);
         for (var end = zones.World.Now + 200 * Second; zones.World.Now < end; zones.Run(Second))
@@ -146,7 +146,7 @@ public class PriorityTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_move_by_an_operator_holds_for_ten_minutes(int through)
+    public void A_manual_leadership_transfer_overrides_priorities_for_ten_minutes(int through)
     {
         var settings = new Settings { HeartbeatInterval = Second / 2, ElectionTimeout = 2 * Second, LeaderlessTimeout = 8 * Second };
         var zones = new Zones([1, 0, 0], settings: settings);
@@ -160,7 +160,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void A_move_holds_no_longer_when_its_member_is_elected_again()
+    public void A_manual_transfer_does_not_override_priorities_when_its_target_is_reelected_later()
     {
         var zones = new Zones([1, 0, 0]);
         zones.World[3].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [2]);
@@ -191,7 +191,7 @@ public class PriorityTests
     [Theory]
     [InlineData(0, 3)]
     [InlineData(1, 2)]
-    public void Of_two_members_that_begin_an_election_together_the_higher_priority_wins(int priority, int winner)
+    public void The_higher_priority_wins_when_two_members_campaign_simultaneously(int priority, int winner)
     {
         var zones = new Zones([2, priority, 0]);
         zones.Until(() => zones.Leader == 1);

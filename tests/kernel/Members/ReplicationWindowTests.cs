@@ -15,7 +15,7 @@ public class ReplicationWindowTests
     /// </summary>
     [Theory]
     [InlineData(2_500_000, 1_000_000, 16), InlineData(2_500_000, 50_000, 5), InlineData(500_000, 20_000, 16)]
-    public void A_burst_on_a_narrow_link_delays_no_pong_for_long(double bytesPerSecond, int entryBytes, int ringMiB)
+    public void A_burst_on_a_low_bandwidth_link_does_not_delay_pongs_for_long(double bytesPerSecond, int entryBytes, int ringMiB)
     {
         const int LinkSeconds = 4;
         var zones = Start(new() { LogRingBytes = ringMiB << 20 });
@@ -56,7 +56,7 @@ public class ReplicationWindowTests
     }
 
     [Fact]
-    public void The_window_opens_again_if_the_route_becomes_much_longer_under_load()
+    public void The_window_grows_again_after_the_round_trip_time_jumps_under_load()
     {
         var limits = new Limits();
         var (window, now) = (new ReplicationWindow(new(), limits), Instant.Origin);

@@ -88,7 +88,7 @@ public class TransferTests
 
     /// <summary>A sole voter with an observer has timers, but must not ask for immediate ticks while it waits for its disk.</summary>
     [Fact]
-    public void The_only_voter_waits_for_its_disk_without_a_deadline()
+    public void A_sole_voter_does_not_spin_while_it_waits_for_its_disk()
     {
         var world = World(voters: 1, observers: 1);
         world.Elect(1);

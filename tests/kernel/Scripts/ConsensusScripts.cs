@@ -10,7 +10,7 @@ public class ConsensusScripts
 
     [Theory]
     [MemberData(nameof(All))]
-    public void The_effects_of_each_command_are_as_written(string name) =>
+    public void Each_consensus_script_produces_its_expected_output(string name) =>
         ScriptRunner.Run(Path.Combine(Folder(), name + ".txt"), new ClusterScript().Execute);
 
     private static string Folder([CallerFilePath] string here = "") =>

@@ -10,7 +10,7 @@ public class EnsembleScripts
 
     [Theory]
     [MemberData(nameof(All))]
-    public void The_effects_of_each_command_are_as_written(string name) =>
+    public void Each_server_script_produces_its_expected_output(string name) =>
         ScriptRunner.Run(Path.Combine(Folder(), name + ".txt"), new ServerScript().Execute);
 
     [Fact]

@@ -35,7 +35,7 @@ public class EntryLogTests
     }
 
     [Fact]
-    public void Asking_for_room_evicts_nothing_and_foretells_whether_room_can_be_made()
+    public void HasRoom_evicts_nothing_and_predicts_the_result_of_TryMakeRoom()
     {
         Gen.Select(Gen.Int[1, 2500], Gen.Int[0, 3], Gen.Int[0, 15]).Array[1, 300].Sample(steps =>
         {

@@ -6,7 +6,7 @@ namespace Quorate.Tests.Consensus;
 public sealed class LeaderTimeTests
 {
     [Fact]
-    public void A_member_that_was_cut_off_during_a_leap_finds_it_when_it_catches_up()
+    public void A_member_that_was_partitioned_during_a_clock_jump_detects_it_when_it_catches_up()
     {
         var time = new Kernel.Consensus.LeaderTime();
         var ttl = TimeSpan.FromHours(2);

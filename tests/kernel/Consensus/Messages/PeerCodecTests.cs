@@ -11,7 +11,7 @@ public class PeerCodecTests
     private static readonly PeerIdentity NewMember = new(7, 1001);
 
     [Fact]
-    public void Messages_survive() => Gen.Select(Gen.ULong, Gen.UInt[0, uint.MaxValue - 1], Gen.ULong, Gen.Bool).Sample((a, b, c, flag) =>
+    public void Messages_roundtrip() => Gen.Select(Gen.ULong, Gen.UInt[0, uint.MaxValue - 1], Gen.ULong, Gen.Bool).Sample((a, b, c, flag) =>
     {
         var ballot = new VoteRequest(new(b), new(a), new(b), flag);
         var body = new byte[VoteRequest.Bytes];

@@ -14,7 +14,7 @@ public class ReplicationLoadTests
     [Theory]
     [InlineData(0, Light, false), InlineData(0, Heavy, true), InlineData(2, Heavy, true)]
     [InlineData(6, Heavy, false), InlineData(6, 2 * Heavy, true)]
-    public void Only_a_light_or_a_proven_rate_is_harmless(int quickIntervals, int bytes, bool isBusy)
+    public void A_leader_counts_as_busy_unless_its_rate_is_low_or_was_carried_without_delay(int quickIntervals, int bytes, bool isBusy)
     {
         Run(quickIntervals, Heavy, isQuick: true);
         Run(9, bytes, isQuick: false);
@@ -23,7 +23,7 @@ public class ReplicationLoadTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void A_burst_is_harmless_after_a_stall_but_not_after_idle_time(bool wasIdle)
+    public void A_burst_makes_the_leader_busy_after_idle_time_but_not_after_a_stall(bool wasIdle)
     {
         Run(6, Heavy, isQuick: true);
         Run(3, 0, isQuick: wasIdle);

@@ -26,14 +26,14 @@ public class QuorumProperties
             Reached(matches.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(ulong.Parse).ToArray()));
 
     [Fact]
-    public void Up_to_five_voters_commit_what_a_simple_count_says()
+    public void The_commit_index_of_up_to_five_voters_matches_a_naive_count()
     {
         foreach (var matches in Enumerable.Range(0, 6).SelectMany(voters => Words(voters, 5)))
             Assert.Equal(Committed(matches), Reached(matches));
     }
 
     [Fact]
-    public void Any_number_of_voters_commits_what_a_simple_count_says() =>
+    public void The_commit_index_of_any_number_of_voters_matches_a_naive_count() =>
         Matches.Sample(matches => Assert.Equal(Committed(matches), Reached(matches)));
 
     [Fact]
@@ -47,7 +47,7 @@ public class QuorumProperties
         });
 
     [Fact]
-    public void Elections_of_up_to_seven_voters_are_decided_as_a_simple_count_says()
+    public void The_election_outcome_of_up_to_seven_voters_matches_a_naive_count()
     {
         foreach (var word in Enumerable.Range(0, 8).SelectMany(voters => Words(voters, 3)))
         {
@@ -85,7 +85,7 @@ public class QuorumProperties
         });
 
     [Fact]
-    public void Elections_of_overlapping_configurations_are_decided_as_a_simple_count_says()
+    public void The_election_outcome_of_a_joint_configuration_matches_a_naive_count()
     {
         const int servers = 5;
         foreach (var word in Words(servers, 3))

@@ -9,7 +9,7 @@ public class SlowMemberTests
     private static readonly Settings Settings = new();
 
     [Fact]
-    public void A_leader_that_is_late_repeatedly_transfers_leadership_to_a_member_that_is_not()
+    public void A_leader_that_stalls_repeatedly_transfers_leadership_to_a_healthy_member()
     {
         var world = new RaftWorld(3);
         world.Elect(1);
@@ -39,7 +39,7 @@ public class SlowMemberTests
     }
 
     [Fact]
-    public void A_leader_that_is_late_because_of_bulk_writers_stays()
+    public void A_leader_that_stalls_because_of_bulk_writers_keeps_its_leadership()
     {
         var world = new RaftWorld(3);
         world.Elect(1).Raft.IsSaturated = true;
@@ -69,7 +69,7 @@ public class SlowMemberTests
     }
 
     [Fact]
-    public void If_all_members_are_late_the_leader_stays()
+    public void The_leader_keeps_its_leadership_if_all_members_stall()
     {
         var world = new RaftWorld(3);
         var term = world.Elect(1).Raft.Term;
@@ -79,7 +79,7 @@ public class SlowMemberTests
 
     /// <summary>If the load of leading makes any member stall, leadership must not keep bouncing between them.</summary>
     [Fact]
-    public void If_every_leader_is_late_leadership_soon_stops_moving()
+    public void Leadership_transfers_back_off_if_every_leader_stalls()
     {
         var world = new RaftWorld(3);
         var first = world.Elect(1).Raft.Term.Value;

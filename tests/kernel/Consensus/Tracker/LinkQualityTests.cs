@@ -12,7 +12,7 @@ public class LinkQualityTests
     private static readonly int[] Quick = [1, 1, 1, 1, 1], Lossy = [1, 1, 201, 1, 1], Congested = [40, 50, 60, 70, 80];
 
     [Fact]
-    public void An_evenly_slow_link_counts_as_distance() =>
+    public void A_link_with_constant_high_latency_is_not_degraded() =>
         Gen.Int[0, 400].SelectMany(static best => Gen.Int[best, 2 * best + 10].Array[1, 10].Array[20]).Sample(static windows =>
         {
             var link = new Link();
@@ -20,7 +20,7 @@ public class LinkQualityTests
         });
 
     [Fact]
-    public void Three_windows_never_degrade_a_link() => Gen.Int[0, 100_000].Array[0, 30].Sample(static window =>
+    public void Three_bad_windows_are_too_few_to_degrade_a_link() => Gen.Int[0, 100_000].Array[0, 30].Sample(static window =>
         Assert.NotEqual(LinkCondition.Degraded, Link.Healthy().Run(3, window)));
 
     [Theory]
@@ -39,7 +39,7 @@ public class LinkQualityTests
     }
 
     [Fact]
-    public void An_even_delay_counts_as_distance_after_a_day_but_loss_never_does()
+    public void Steady_latency_becomes_the_baseline_after_a_day_but_packet_loss_never_does()
     {
         const int WindowsPerHour = 720;
         var link = Link.Healthy();
@@ -58,7 +58,7 @@ public class LinkQualityTests
     }
 
     [Fact]
-    public void A_delay_with_another_explanation_is_not_a_recovery()
+    public void A_degraded_link_does_not_recover_just_because_load_explains_its_delay()
     {
         var link = Link.Healthy();
         link.Run(4, Congested);

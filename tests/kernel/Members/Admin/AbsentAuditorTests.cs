@@ -33,7 +33,7 @@ public class AbsentAuditorTests
     }
 
     [Fact]
-    public void The_successor_counts_for_a_lost_leader()
+    public void A_new_leader_reports_the_audit_count_of_the_failed_leader()
     {
         var first = WriteTwiceAndFailOnce(at: 1);
         var last = _world[1].Server.Machine.Zxid;

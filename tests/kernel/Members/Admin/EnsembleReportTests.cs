@@ -49,7 +49,7 @@ public class EnsembleReportTests
             iter: 20);
 
     [Fact]
-    public void Followers_without_a_link_to_each_other_do_not_survive_their_leader()
+    public void The_report_shows_no_fault_tolerance_if_the_followers_cannot_reach_each_other()
     {
         var world = World();
         Assert.Equal(1, Report(world, 1).FailuresSurvived);
@@ -65,7 +65,7 @@ public class EnsembleReportTests
     [InlineData("25 35 45", 1)]
     [InlineData("23 45", 0)]
     [InlineData("23 24 25 34 35 45", 0)]
-    public void Links_that_are_missing_between_followers_leave_the_leader_its_majority(string cuts, int survived)
+    public void Reported_fault_tolerance_accounts_for_missing_links_between_followers(string cuts, int survived)
     {
         var world = World(voters: 5);
         foreach (var cut in cuts.Split(' '))
@@ -78,7 +78,7 @@ public class EnsembleReportTests
     }
 
     [Fact]
-    public void A_follower_whose_disk_hangs_answers_but_does_not_count()
+    public void A_follower_whose_disk_hangs_is_reported_as_behind_and_not_synced()
     {
         var world = World();
         world.Connect("client", 1);
@@ -95,7 +95,7 @@ public class EnsembleReportTests
     }
 
     [Fact]
-    public void A_member_passes_on_what_its_host_says_up_to_a_limit()
+    public void The_report_includes_a_members_host_description_unless_it_is_too_large()
     {
         var world = World();
         world[2].Step(InputKind.Operator, (ulong)OperatorRequest.DescribeHost, "disk"u8);
@@ -106,7 +106,7 @@ public class EnsembleReportTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_observer_does_not_hide_a_voter_that_has_ended_or_is_frozen(bool isFrozen)
+    public void Synced_followers_drops_when_a_voter_exits_or_freezes_despite_an_observer(bool isFrozen)
     {
         var world = World(observers: 1);
         Assert.Equal((2, 1), (Metric(world[1], "synced_followers"), Metric(world[1], "synced_observers")));
@@ -140,7 +140,7 @@ public class EnsembleReportTests
     }
 
     [Fact]
-    public void Catching_up_lost_leaders_and_resumed_sessions_are_counted()
+    public void Metrics_count_catch_ups_leader_losses_and_resumed_sessions()
     {
         var world = World();
         world.Connect("client", 1);

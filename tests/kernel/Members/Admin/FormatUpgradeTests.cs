@@ -68,7 +68,7 @@ public class FormatUpgradeTests
     }
 
     [Fact]
-    public void A_member_that_has_missed_a_change_of_the_members_cannot_commit()
+    public void A_member_that_missed_a_membership_change_cannot_commit_an_upgrade()
     {
         _world.Connect("operator", 1, isOperator: true);
         _world.Cut(1, 3);
@@ -78,7 +78,7 @@ public class FormatUpgradeTests
     }
 
     [Fact]
-    public void An_answer_from_before_a_restart_does_not_count()
+    public void An_upgrade_ignores_the_version_that_a_member_reported_before_its_restart()
     {
         Ask(1);
         Restart(3, Old);
@@ -106,7 +106,7 @@ public class FormatUpgradeTests
     }
 
     [Fact]
-    public void A_majority_that_is_rolled_back_during_the_commit_continues_and_follows_after_its_upgrade()
+    public void A_majority_rolled_back_during_the_commit_keeps_serving_and_adopts_the_format_once_upgraded()
     {
         Ask(1);
         Commit(1);

@@ -81,7 +81,7 @@ public class SlowDiskTests
     }
 
     [Fact]
-    public void A_follower_that_is_behind_answers_no_sync_and_answers_pings_for_ten_seconds()
+    public void A_lagging_follower_holds_back_syncs_and_stops_answering_pings_after_ten_seconds()
     {
         World.Connect("reader", 1);
         StallAndWrite(1);
@@ -97,7 +97,7 @@ public class SlowDiskTests
     }
 
     [Fact]
-    public void A_session_does_not_expire_behind_its_own_attach()
+    public void A_session_does_not_expire_while_its_reconnect_waits_for_slow_disks()
     {
         var zones = new Zones([0, 0, 0], settings: new() { MaxSessionTimeout = 4 * Second });
         var world = zones.World;
@@ -111,7 +111,7 @@ public class SlowDiskTests
     }
 
     [Fact]
-    public void A_stalled_follower_does_not_fill_the_log_with_copies()
+    public void A_stalled_follower_does_not_fill_the_log_with_resent_proposals()
     {
         World.Connect("forwarded", 1);
         StallAndWrite(1, 2, 3);

@@ -21,7 +21,7 @@ public class StalledLeaderTests
 
     [Theory]
     [InlineData(3, new int[0]), InlineData(5, new[] { 1 })]
-    public void The_leader_hands_over_and_leads_again_only_when_it_applies(int members, int[] alsoHung)
+    public void A_leader_that_cannot_apply_transfers_leadership_and_regains_it_after_recovery(int members, int[] alsoHung)
     {
         Start(members);
         Stall([3, .. alsoHung]);
@@ -51,7 +51,7 @@ public class StalledLeaderTests
 
     [Theory]
     [InlineData(new[] { 1, 2, 3 }, 0), InlineData(new[] { 2, 3 }, 0), InlineData(new[] { 3 }, 1)]
-    public void The_leader_stays_and_answers_pings_while_no_majority_could_do_better(int[] hung, int down)
+    public void A_stalled_leader_stays_and_answers_pings_if_there_is_no_healthy_majority(int[] hung, int down)
     {
         Start(members: 3);
         if (down != 0)
@@ -73,7 +73,7 @@ public class StalledLeaderTests
     }
 
     [Fact]
-    public void A_majority_that_the_leader_does_not_hear_takes_over_in_the_end()
+    public void A_stalled_leader_is_eventually_replaced_even_if_it_cannot_reach_a_healthy_majority()
     {
         Start(members: 3);
         _zones.Fate = static (flight, _) => flight.From.Value + flight.To.Value == 1 + 3 ? null : TimeSpan.Zero;
@@ -82,7 +82,7 @@ public class StalledLeaderTests
     }
 
     [Fact]
-    public void A_slow_snapshot_that_works_causes_no_handover()
+    public void A_slow_snapshot_that_makes_progress_causes_no_leadership_transfer()
     {
         Start(members: 3);
         World.Connect("owner", 3);

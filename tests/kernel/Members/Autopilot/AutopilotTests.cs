@@ -28,7 +28,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void The_next_disk_of_a_member_waits_for_an_hour_also_after_all_have_restarted()
+    public void A_second_disk_replacement_waits_for_an_hour_even_after_all_members_restart()
     {
         Start(3);
         Wipe(3);
@@ -46,7 +46,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void An_empty_server_elsewhere_is_not_accepted()
+    public void An_empty_server_is_not_accepted_unless_it_is_at_the_members_address()
     {
         Start(3);
         _atAddress = [1, 2];
@@ -56,7 +56,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void No_disk_is_accepted_while_another_member_is_linked_with_the_former_one()
+    public void A_new_disk_is_not_accepted_while_another_member_is_connected_to_the_old_one()
     {
         Start(3);
         _world.End(3, keeps: static () => true);
@@ -85,7 +85,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_silent_member_stays_until_a_majority_of_the_files_lack_it()
+    public void A_dead_member_is_removed_only_when_a_majority_of_the_members_files_omit_it()
     {
         Start(5);
         _world.End(5, keeps: null);
@@ -99,7 +99,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void Members_stay_while_the_remaining_voters_do_not_agree_or_a_successor_is_missing()
+    public void No_member_is_removed_while_the_remaining_voters_disagree_or_a_replacement_is_missing()
     {
         Start(3);
         Want([1], at: [2, 3]);
@@ -111,7 +111,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_server_that_waits_to_join_seeks_another_one_at_its_corrected_address()
+    public void A_joiner_contacts_another_joiner_at_the_corrected_address_in_its_members_file()
     {
         Start(5);
         Want([1, 2, 3], at: [1, 2, 3, 4, 5]);
@@ -137,7 +137,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_voter_whose_disk_hangs_is_no_part_of_a_working_majority()
+    public void No_voter_is_removed_if_the_new_majority_needs_a_voter_whose_disk_hangs()
     {
         Start(3);
         _world[2].IsDiskSlow = true;
@@ -160,7 +160,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void The_leader_leaves_only_if_the_others_can_elect_one()
+    public void The_leader_removes_itself_only_if_the_others_can_elect_a_successor()
     {
         Start(3);
         SetLink(InputKind.PeerDisconnected);

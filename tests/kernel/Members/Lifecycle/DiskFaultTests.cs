@@ -189,7 +189,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void A_bad_sector_in_the_last_batch_before_a_pause_is_corruption_and_no_torn_tail()
+    public void A_bad_sector_in_the_last_batch_before_an_idle_period_is_corruption_and_not_a_torn_tail()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();

@@ -15,7 +15,7 @@ public class LeaderlessTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void An_isolated_member_closes_all_connections_after_the_limit_and_later_ones_soon(bool isLeader)
+    public void An_isolated_member_closes_existing_and_new_connections_after_the_leaderless_timeout(bool isLeader)
     {
         using var trio = new MemoryTrio();
         var isolated = isLeader ? trio.Leader : trio.Follower;
@@ -53,7 +53,7 @@ public class LeaderlessTests
     /// The leaderless timeout grows with the election timeout, so that one failed slow election does not close connections.
     /// </summary>
     [Fact]
-    public void After_late_heartbeats_the_limit_is_five_seconds()
+    public void Late_heartbeats_raise_the_leaderless_timeout_to_five_seconds()
     {
         using var trio = new MemoryTrio();
         var isolated = trio.Follower;
@@ -90,7 +90,7 @@ public class LeaderlessTests
     }
 
     [Fact]
-    public void After_a_start_without_a_majority_the_limit_counts_once_for_all_connections()
+    public void The_leaderless_timeout_runs_from_startup_and_not_per_connection()
     {
         using var trio = new MemoryTrio();
         var members = trio.Members;

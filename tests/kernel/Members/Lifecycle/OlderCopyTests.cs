@@ -15,7 +15,7 @@ public sealed class OlderCopyTests
     [InlineData(3, 0, true)]
     [InlineData(1, 300, false)]
     [InlineData(3, 300, false)]
-    public void It_opens_sessions_although_the_log_knows_its_later_starts(int forgottenStarts, int writes, bool leads)
+    public void A_rolled_back_member_opens_sessions_although_the_log_has_its_later_incarnations(int forgottenStarts, int writes, bool leads)
     {
         var world = Ensemble(new() { SegmentBytes = 12 << 10, SnapshotEveryEntries = 100, SnapshotsKept = 1 });
         var copy = ForgetStarts(world, forgottenStarts);
@@ -45,7 +45,7 @@ public sealed class OlderCopyTests
 
     /// <summary>With <c>FlushBeforeReply</c> off, the leader accepts the older copy, and the member serves while it catches up.</summary>
     [Fact]
-    public void A_client_never_gets_the_session_that_a_forgotten_start_has_opened()
+    public void A_rolled_back_member_never_hands_out_a_session_opened_before_the_rollback()
     {
         var world = Ensemble(new() { FlushBeforeReply = false });
         StartOn(ForgetStarts(world, 1), world);

@@ -63,7 +63,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void A_refused_member_elects_no_leader_that_lacks_acknowledged_writes()
+    public void An_outdated_member_cannot_help_elect_a_leader_that_lacks_acknowledged_writes()
     {
         using var trio = new MemoryTrio();
         var (knows, outdated, behind) = (trio.Leader, trio.Follower, trio.OtherFollower);
@@ -96,7 +96,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void A_leader_of_an_earlier_term_still_knows_what_was_acknowledged()
+    public void An_outdated_disk_is_detected_by_the_leader_of_an_earlier_term()
     {
         using var trio = new MemoryTrio();
         var (first, outdated, third) = (trio.Leader, trio.Follower, trio.OtherFollower);

@@ -13,7 +13,7 @@ public sealed class ReadinessTests
     private bool WasReady => _world[2].Server.Readiness.WasReady;
 
     [Fact]
-    public void A_member_waits_for_a_voter_that_the_leader_hears_and_stays_ready_when_it_loses_that_link()
+    public void Readiness_waits_for_a_link_to_each_live_voter_and_survives_losing_that_link()
     {
         RestartWithoutLinkTo(3);
         Assert.False(WasReady);
@@ -26,7 +26,7 @@ public sealed class ReadinessTests
     }
 
     [Fact]
-    public void It_does_not_wait_for_a_voter_that_the_leader_has_lost_too()
+    public void Readiness_does_not_wait_for_a_voter_that_the_leader_has_also_lost()
     {
         RestartWithoutLinkTo(3);
         _world.End(3, keeps: null);
@@ -35,14 +35,14 @@ public sealed class ReadinessTests
     }
 
     [Fact]
-    public void It_does_not_wait_for_an_observer()
+    public void Readiness_does_not_wait_for_an_observer()
     {
         RestartWithoutLinkTo(4);
         Assert.True(WasReady);
     }
 
     [Fact]
-    public void It_waits_for_two_minutes_at_most()
+    public void Readiness_waits_at_most_two_minutes_for_a_missing_link()
     {
         RestartWithoutLinkTo(3);
         _world.Run(118 * Second);

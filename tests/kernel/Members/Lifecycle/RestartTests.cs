@@ -30,7 +30,7 @@ public sealed class RestartTests
 
     /// <summary>A voter under repair does not elect itself, and its log may have lost the entries that added other voters.</summary>
     [Fact]
-    public void The_only_voter_does_not_take_its_log_for_committed_while_it_is_under_repair()
+    public void A_sole_voter_under_repair_does_not_treat_its_log_as_committed()
     {
         var world = SoloWorld.Serving();
         world.Client().Create("/last").SendAll();

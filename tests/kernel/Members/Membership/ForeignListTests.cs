@@ -84,7 +84,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void One_address_that_matches_keeps_a_reconfigured_list()
+    public void A_reconfigured_member_list_is_kept_if_one_address_matches_a_server_line()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         SetLines(world, "member-1", "outdated-2", "outdated-3");
@@ -95,7 +95,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void Members_without_an_address_block_no_change()
+    public void Members_without_an_address_do_not_block_a_reconfig()
     {
         var world = Clone(observers: 3, isReconfigured: true);
         world[3].Disk = new();
@@ -179,7 +179,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_voter_without_its_line_uses_the_stored_addresses()
+    public void A_voter_without_its_own_server_line_uses_the_stored_addresses()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         world[1].Settings = world[1].Settings with { IsOwnLineStored = true };
@@ -188,7 +188,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_running_member_follows_reconfigs_away_from_all_its_lines()
+    public void A_running_member_follows_reconfigs_that_replace_every_configured_address()
     {
         var world = Original(observers: 0);
         for (var id = 1; id <= 3; id++)

@@ -55,7 +55,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void A_joiner_and_a_deposed_leader_confirm_no_sync_and_the_client_must_move()
+    public void A_joiner_partitioned_with_the_old_leader_disconnects_its_client_without_answering_a_sync()
     {
         var joiner = Join();
         var client = _trio.Connect(joiner);
@@ -140,7 +140,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void The_leader_does_not_take_a_joiner_for_an_absent_auditor()
+    public void The_leader_logs_the_audit_count_of_a_joiner_only_after_the_joiner_exits()
     {
         var output = new List<string>();
         var world = WorldWithJoiner(voters: 3, output);
@@ -157,7 +157,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void The_writes_of_a_joiner_do_not_prolong_the_stop_of_the_only_member()
+    public void Writes_through_a_joiner_do_not_delay_the_shutdown_of_the_only_member()
     {
         var world = WorldWithJoiner(voters: 1, []);
         world.Connect("writer", 2);
@@ -173,7 +173,7 @@ public sealed class JoinerTests : IDisposable
 
     [Theory]
     [InlineData(true, false, true), InlineData(false, false, false), InlineData(true, true, false)]
-    public void A_joiner_of_a_closed_cluster_serves_only_if_it_is_as_strict(bool isClosed, bool skipsAcls, bool serves)
+    public void A_joiner_of_a_closed_cluster_serves_only_if_its_ACL_settings_are_as_strict(bool isClosed, bool skipsAcls, bool serves)
     {
         foreach (var isObserver in (bool[])[true, false])
         {

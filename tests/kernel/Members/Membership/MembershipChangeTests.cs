@@ -86,7 +86,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_voter_that_starts_long_after_it_was_added_counts_from_then_on()
+    public void A_voter_that_starts_long_after_it_was_added_counts_toward_the_quorum()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Change(trio, Filled(trio), ReconfigHelpers.Line(4));
@@ -123,7 +123,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_server_that_was_never_added_never_counts()
+    public void A_server_that_was_never_added_does_not_count_toward_the_quorum()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Filled(trio);
@@ -284,7 +284,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_new_leader_with_a_dead_link_to_a_replaced_disk_does_not_take_that_disk_back()
+    public void A_new_leader_with_a_stale_link_to_a_replaced_disk_does_not_readmit_that_disk()
     {
         var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
         world.Elect(2);
@@ -307,7 +307,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_new_disk_is_refused_while_the_others_are_no_majority()
+    public void A_new_disk_is_rejected_while_the_other_members_lack_a_majority()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
@@ -406,7 +406,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_member_with_a_wiped_disk_does_not_take_its_leader_for_one_of_another_ensemble()
+    public void A_member_with_a_wiped_disk_does_not_report_its_leader_as_a_different_cluster()
     {
         var notes = new List<string>();
         var world = new ServerWorld(3, 0, new(), new(), (_, text) => notes.Add(text), static _ => { });

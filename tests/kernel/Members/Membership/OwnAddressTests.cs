@@ -71,7 +71,7 @@ public sealed class OwnAddressTests
 
     [Theory]
     [InlineData(false, ""), InlineData(true, "0.0.0.0:2181")]
-    public void Client_addresses_leave_the_list_when_no_server_line_has_one(bool keepsOwn, string expected)
+    public void Client_addresses_are_removed_from_the_member_list_when_no_server_line_has_one(bool keepsOwn, string expected)
     {
         var world = Found(static (_, line) => line with { ClientAddress = "0.0.0.0:2181" });
         world.Elect(2);

@@ -24,7 +24,7 @@ public class ReconfigRoundTests
     }
 
     [Fact]
-    public void Voters_that_do_not_run_are_not_added_if_the_others_are_no_majority() =>
+    public void Absent_voters_are_not_added_if_the_running_voters_would_lack_a_majority() =>
         Reconfig($"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}", leaving: null, ErrorCode.NewConfigNoQuorum);
 
     [Fact]
@@ -36,7 +36,7 @@ public class ReconfigRoundTests
     }
 
     [Fact]
-    public void The_disk_of_the_failed_member_is_given_up()
+    public void Replacing_the_failed_member_clears_its_disk_id()
     {
         Reconfig("server.3=", leaving: null, ErrorCode.Ok);
         Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.DiskId);
@@ -45,7 +45,7 @@ public class ReconfigRoundTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_running_member_keeps_its_disk(int id)
+    public void Replacing_a_running_member_keeps_its_disk_id(int id)
     {
         var before = _world[1].Server.Membership;
         Reconfig($"server.{id}=", leaving: null, ErrorCode.Ok);

@@ -153,7 +153,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void A_complete_configuration_can_be_given_as_it_was_read()
+    public void The_content_of_the_config_znode_is_accepted_as_a_new_configuration()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(ErrorCode.Ok,

@@ -87,7 +87,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void A_long_check_is_divided_and_misses_no_znode()
+    public void A_long_scan_is_split_into_steps_and_misses_no_znode()
     {
         for (var i = 0; i < 3 * ContainerCleaner.Portion; i++)
             Create($"/t{i}", i % 2 == 0 ? EphemeralType.Ttl(1) : EphemeralType.Container);

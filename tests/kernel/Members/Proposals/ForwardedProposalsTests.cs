@@ -35,7 +35,7 @@ public class ForwardedProposalsTests
     }
 
     [Fact]
-    public void Dropping_a_moved_session_costs_no_more_than_its_proposals()
+    public void Dropping_a_moved_session_takes_time_proportional_to_its_own_proposals()
     {
         const int sessions = 1 << 14;
         for (var session = 1; session <= sessions; session++)

@@ -71,7 +71,7 @@ public class FullLogTests
     }
 
     [Fact]
-    public void The_end_of_a_joint_membership_waits_until_the_log_has_room()
+    public void Leaving_a_joint_membership_waits_for_space_in_the_log()
     {
         var world = new ServerWorld(4, 0, ReconfigHelpers.Settings, Small, (_, _) => { }, _answers.Add);
         world.Elect(1);

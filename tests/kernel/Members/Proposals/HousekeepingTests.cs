@@ -15,7 +15,7 @@ public class HousekeepingTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void All_containers_are_checked_for_the_same_instant_although_one_step_checks_only_some()
+    public void One_cleanup_round_checks_all_containers_although_it_takes_several_steps()
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 40_000);
@@ -91,7 +91,7 @@ public class HousekeepingTests
     }
 
     [Fact]
-    public void Many_empty_containers_do_not_wait_for_a_round_but_a_few_do()
+    public void Empty_containers_are_deleted_before_the_next_round_only_if_there_are_many()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -105,7 +105,7 @@ public class HousekeepingTests
     }
 
     [Fact]
-    public void A_new_leader_with_little_room_cleans_within_a_second_but_no_faster_than_configured()
+    public void A_new_leader_near_the_znode_limit_deletes_containers_within_a_second_at_the_configured_rate()
     {
         var world = SoloWorld.Serving(new() { ContainerDeletesPerMinute = 30 });
         LockAndRelease(world.Client(), "/{0}", 0, 90).SendAll();
@@ -132,7 +132,7 @@ public class HousekeepingTests
     }
 
     [Fact]
-    public void One_round_deletes_a_nested_path_up_to_a_container_with_written_data()
+    public void One_round_deletes_nested_empty_containers_and_stops_at_one_whose_data_was_set()
     {
         var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second });
         var client = LockAndRelease(world.Client(), "/locks/customer/7/order/9").Set("/locks/customer", "checkpoint").SendAll();
@@ -185,7 +185,7 @@ public class HousekeepingTests
     [InlineData("nothing", false), InlineData("a restart", false), InlineData("a restart from a snapshot", false)]
     [InlineData("a failed multi", false), InlineData("another TTL child", false)]
     [InlineData("new data", true), InlineData("a lock", true)]
-    public void A_container_with_data_follows_its_expired_child_unless_it_is_used_again(string afterExpiry, bool stays)
+    public void A_container_with_data_is_deleted_after_its_TTL_child_expires_unless_it_is_reused(string afterExpiry, bool stays)
     {
         var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second, ContainerDeletesPerMinute = 1 });
         var client = Announce(world.Client(timeout: 40_000));

@@ -40,7 +40,7 @@ public class RollingLimitTests
         _output.Where(line => line.StartsWith($"{client} <- ", StringComparison.Ordinal));
 
     [Fact]
-    public void A_request_that_only_the_followers_setting_allows_is_refused_and_no_other()
+    public void Only_requests_above_the_leaders_size_limit_are_rejected_when_a_follower_allows_more()
     {
         var world = World(enlarged: 2);
         world.Connect("c", 2);

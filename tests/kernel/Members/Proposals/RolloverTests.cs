@@ -65,7 +65,7 @@ public class RolloverTests
     }
 
     [Fact]
-    public void A_new_term_keeps_the_silence_of_sessions_that_is_in_the_log()
+    public void A_zxid_rollover_keeps_the_session_idle_time_recorded_in_the_log()
     {
         var world = SoloWorld.Serving(limits: Tiny);
         var silent = world.Client(timeout: 4000);

@@ -9,7 +9,7 @@ public class UnflushedTests
     private static readonly Settings Hasty = new() { FlushBeforeReply = false };
 
     [Fact]
-    public void With_the_setting_a_write_is_answered_before_its_flush_and_the_start_warns()
+    public void With_forceSync_off_a_write_is_answered_before_its_flush_and_startup_warns()
     {
         var world = SoloWorld.Serving(Hasty);
         Assert.Contains(world.Log, note => note.StartsWith("Warning: Writes are acknowledged before", StringComparison.Ordinal));
@@ -27,7 +27,7 @@ public class UnflushedTests
     }
 
     [Fact]
-    public void Without_the_setting_the_same_write_waits_and_no_start_warns()
+    public void With_forceSync_on_a_write_waits_for_its_flush_and_startup_does_not_warn()
     {
         var world = SoloWorld.Serving();
         Assert.DoesNotContain(world.Log, note => note.StartsWith("Warning:", StringComparison.Ordinal));
@@ -40,7 +40,7 @@ public class UnflushedTests
     }
 
     [Fact]
-    public void Beyond_the_limit_replies_wait_for_the_disk()
+    public void Replies_wait_for_the_disk_once_the_unflushed_bytes_exceed_their_limit()
     {
         var world = SoloWorld.Serving(Hasty, new() { UnflushedBytes = 4000, LogRingBytes = 8 << 20 });
         var client = world.Client();
@@ -55,7 +55,7 @@ public class UnflushedTests
     }
 
     [Fact]
-    public void A_disk_error_stops_this_server_too()
+    public void A_disk_error_stops_the_server_even_with_forceSync_off()
     {
         var world = SoloWorld.Serving(Hasty);
         var client = world.Client();

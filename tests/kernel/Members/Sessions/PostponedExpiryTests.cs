@@ -42,7 +42,7 @@ public class PostponedExpiryTests
     }
 
     [Fact]
-    public void A_member_that_is_cut_off_postpones_nothing()
+    public void An_isolated_member_does_not_postpone_session_expiry()
     {
         KeepWaiting(3, true);
         _world.Run(Second);
@@ -63,7 +63,7 @@ public class PostponedExpiryTests
 
     [Theory]
     [InlineData(0.2), InlineData(0.9)]
-    public void Leaders_share_the_three_postponements(double timeoutsPerLeader)
+    public void The_limit_of_three_postponements_carries_over_leader_changes(double timeoutsPerLeader)
     {
         KeepWaiting(3, true);
         _world.Run(Timeout);
@@ -78,7 +78,7 @@ public class PostponedExpiryTests
     }
 
     [Fact]
-    public void A_snapshot_has_the_postponements()
+    public void The_postponement_count_survives_a_restart_from_a_snapshot()
     {
         KeepWaiting(1, true);
         _world.Run(2.5 * Timeout);

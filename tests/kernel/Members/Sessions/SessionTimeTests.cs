@@ -203,7 +203,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_delay_is_excused_once_for_any_number_of_inputs()
+    public void A_host_pause_extends_sessions_once_and_not_once_per_input()
     {
         // The clock advances within a batch, so each input is a little later than the previous one.
         var world = SoloWorld.Serving();
@@ -241,7 +241,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_stalled_client_is_held_when_its_unread_replies_reach_the_limit_of_requests()
+    public void A_stalled_client_is_throttled_when_its_unread_replies_reach_the_request_limit()
     {
         var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4 });
         var client = world.Client(timeout: 4000);
@@ -257,7 +257,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_held_connection_keeps_its_session_for_as_long_as_its_client_reads()
+    public void A_throttled_connection_keeps_its_session_for_as_long_as_its_client_reads()
     {
         var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 4000);
@@ -276,7 +276,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_held_connection_keeps_its_session()
+    public void A_throttled_connection_keeps_its_session_while_the_disk_hangs()
     {
         var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 4000);
@@ -316,11 +316,11 @@ public class SessionTimeTests
 
     [Theory]
     [InlineData(40, 10), InlineData(60_000, 15)]
-    public void A_session_timeout_of_hours_does_not_let_a_frozen_client_keep_scarce_memory(int longest, int expected) =>
+    public void The_stall_timeout_stays_short_even_with_a_session_timeout_of_hours(int longest, int expected) =>
         Assert.Equal(expected, HostBuffers.StallTimeout(new() { MaxSessionTimeout = TimeSpan.FromSeconds(longest) }).TotalSeconds);
 
     [Fact]
-    public void A_held_connection_does_not_keep_its_session_for_ever()
+    public void A_throttled_connection_does_not_keep_its_session_forever()
     {
         var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 4000);

@@ -64,7 +64,7 @@ public class SilentSessionTests
     }
 
     [Fact]
-    public void No_pong_is_sent_before_the_next_leader_would_know_of_the_activity()
+    public void The_pong_of_a_silent_session_waits_until_its_activity_is_committed()
     {
         var answers = new List<string>();
         var world = new ServerWorld(3, 0, new(), new(), (_, _) => { }, answers.Add);

@@ -75,7 +75,7 @@ public class TouchReportTests
     }
 
     [Fact]
-    public void Touch_reports_are_answered_although_an_answer_takes_longer_than_the_first_wait()
+    public void Touch_reports_are_confirmed_even_if_the_round_trip_exceeds_the_first_retry_interval()
     {
         var world = World(SlowElections with { MinSessionTimeout = 6 * Second });
         world.Elect(1);

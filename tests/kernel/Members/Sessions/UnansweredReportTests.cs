@@ -31,7 +31,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void A_client_with_four_seconds_that_reads_just_often_enough_has_a_second_to_move()
+    public void A_rarely_reading_client_with_a_four_second_timeout_gets_a_second_to_reconnect_elsewhere()
     {
         _zones.Run(40 * Second);   // the first delayed frames raise the election timeout for a while
         var client = Connect(1, seconds: 4);
@@ -45,7 +45,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void Brief_contacts_with_the_leader_do_not_restart_the_wait()
+    public void Brief_contacts_with_the_leader_do_not_reset_the_disconnect_deadline()
     {
         var client = Connect(1, seconds: 12);
         for (var contact = 0; contact < 4; contact++)
@@ -90,7 +90,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void An_election_timeout_that_was_raised_before_the_fault_prolongs_the_wait()
+    public void An_election_timeout_raised_before_the_fault_extends_the_disconnect_deadline()
     {
         foreach (var seconds in (double[])[0.4, 0.8, 1.2])
         {
@@ -108,7 +108,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void A_previous_leader_counts_the_touches_that_it_has_recorded_itself()
+    public void A_deposed_leader_bases_the_disconnect_deadline_on_the_touches_it_recorded_as_leader()
     {
         var client = Connect(3, seconds: 12);
         Poll(20);

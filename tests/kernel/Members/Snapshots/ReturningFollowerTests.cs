@@ -20,7 +20,7 @@ public class ReturningFollowerTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void It_serves_when_it_has_applied_what_was_committed_before(bool restarts, bool hearsHeartbeatFirst)
+    public void A_returning_follower_serves_only_after_applying_the_commits_it_missed(bool restarts, bool hearsHeartbeatFirst)
     {
         _world.Isolate(3);
         Write();
@@ -44,7 +44,7 @@ public class ReturningFollowerTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void On_a_replaced_disk_it_never_serves(bool isWritten, bool hearsHeartbeatFirst)
+    public void A_follower_that_returns_on_its_replaced_disk_never_serves(bool isWritten, bool hearsHeartbeatFirst)
     {
         var former = ReplaceDisk(3);
         if (isWritten)
@@ -58,7 +58,7 @@ public class ReturningFollowerTests
     }
 
     [Fact]
-    public void On_a_replaced_disk_it_commits_no_entry_that_another_leader_has_overruled()
+    public void A_member_that_returns_on_its_replaced_disk_commits_no_overwritten_entry()
     {
         _world.Connect("client", 3);
         _world[1].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [3]);

@@ -86,7 +86,7 @@ public class SnapshotInstallTests
     [Theory]
     [InlineData(200_000, true)]
     [InlineData(2_000_000, false)]
-    public void A_member_releases_its_state_only_if_the_received_one_does_not_fit_beside_it(int stateBytes, bool isReleased)
+    public void A_member_frees_its_state_early_only_if_the_received_snapshot_does_not_also_fit(int stateBytes, bool isReleased)
     {
         var world = WithFollowerBehind(stateBytes);
         var former = TreeOf(world[3]);
@@ -131,7 +131,7 @@ public class SnapshotInstallTests
     }
 
     [Fact]
-    public void A_member_without_a_state_serves_no_client_and_takes_no_snapshot()
+    public void A_member_that_has_released_its_state_serves_no_client_and_takes_no_snapshot()
     {
         var told = new List<string>();
         var world = WithFollowerBehind(200_000, told);
@@ -189,7 +189,7 @@ public class SnapshotInstallTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_portion_that_arrives_after_its_snapshot_was_rejected_does_no_harm(bool isDiskSlow)
+    public void A_chunk_that_arrives_after_its_snapshot_was_rejected_does_no_harm(bool isDiskSlow)
     {
         var notes = new List<string>();
         var world = new ServerWorld(3, 0, new(), new(), (_, text) => notes.Add(text), static _ => { });

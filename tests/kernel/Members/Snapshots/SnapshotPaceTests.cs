@@ -20,7 +20,7 @@ public class SnapshotPaceTests
 
     [Theory]
     [InlineData(1, 0), InlineData(7, 100), InlineData(200, 100), InlineData(1, 10_000), InlineData(1, 200_000)]
-    public void Writes_end_a_snapshot_even_if_no_time_passes(int entriesPerBatch, int entryBytes)
+    public void Writes_drive_a_snapshot_to_completion_even_if_no_time_passes(int entriesPerBatch, int entryBytes)
     {
         var entries = (long)Run(TimeSpan.Zero, entriesPerBatch, entryBytes).Batches * entriesPerBatch;
         Assert.InRange(entries, 1, Znodes / 16);
@@ -28,7 +28,7 @@ public class SnapshotPaceTests
     }
 
     [Fact]
-    public void An_urgent_part_is_large_and_the_next_deadline_lies_ahead()
+    public void An_urgent_snapshot_part_is_large_and_leaves_the_next_deadline_in_the_future()
     {
         var (pace, now) = (new SnapshotPace(), Instant.Origin);
         pace.TakePart(now, isUrgent: false);

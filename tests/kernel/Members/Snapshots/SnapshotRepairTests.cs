@@ -43,7 +43,7 @@ public class SnapshotRepairTests
     private int Transfers => _notes.Count(static note => note.Member.Value == 3 && note.Text.Contains(Receiving));
 
     [Fact]
-    public void The_audit_log_of_a_restarted_member_may_lack_each_entry_that_a_snapshot_replaces()
+    public void A_restarted_member_logs_how_many_audit_records_a_received_snapshot_may_skip()
     {
         _world[3].SeesRequests = true;
         BeginTransfer();
@@ -52,7 +52,7 @@ public class SnapshotRepairTests
     }
 
     [Fact]
-    public void Only_the_first_of_two_senders_is_followed()
+    public void A_corrupt_member_accepts_a_snapshot_only_from_the_first_of_two_senders()
     {
         var first = _world[BeginTransfer()];
         first.IsDiskSlow = true;   // so that the second sender's chunks arrive mid-transfer

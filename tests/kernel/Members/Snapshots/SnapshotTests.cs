@@ -110,7 +110,7 @@ public class SnapshotTests
 
     [Theory]
     [InlineData(15, 1, true), InlineData(24, 1, false), InlineData(24, 5, true)]
-    public void A_stop_writes_a_large_tree_only_after_a_long_log(int megabytes, int writes, bool writesSnapshot)
+    public void Shutdown_snapshots_a_large_tree_only_if_the_log_has_grown_enough(int megabytes, int writes, bool writesSnapshot)
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 40_000);
@@ -137,7 +137,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_start_does_not_write_the_snapshot_that_the_stop_has_skipped()
+    public void Startup_does_not_write_the_snapshot_that_shutdown_skipped()
     {
         var world = SoloWorld.Serving(new() { SnapshotEveryEntries = 50 });
         var client = world.Client(timeout: 40_000);

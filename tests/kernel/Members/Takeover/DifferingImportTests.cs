@@ -32,7 +32,7 @@ public class DifferingImportTests
     }
 
     [Theory, InlineData(0), InlineData(1)]
-    public void A_late_member_or_observer_sets_a_whole_folder_aside(int observers)
+    public void A_late_member_or_observer_with_a_differing_import_sets_its_data_directory_aside(int observers)
     {
         var world = new TakeoverWorld(3, 1, Small, observers);
         Follow(world, 1, 'a').TakeOver(1);
@@ -85,7 +85,7 @@ public class DifferingImportTests
     }
 
     [Fact]
-    public void A_power_failure_at_any_step_leaves_one_state() =>
+    public void Members_with_differing_imports_serve_only_one_state_despite_power_failures() =>
         Gen.Select(Gen.ULong[0, 1000], Gen.Int[0, 2], Gen.Select(Gen.Int[0, 120], Gen.Int[0, 2]).Array[1, 3]).Sample(
             static (seed, choice, failures) =>
             {

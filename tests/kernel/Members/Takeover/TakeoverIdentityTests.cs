@@ -57,7 +57,7 @@ public class TakeoverIdentityTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void A_stranger_in_the_place_of_a_late_member_overwrites_nothing(bool hasMetItsOwn)
+    public void A_server_of_another_cluster_with_the_id_of_a_late_member_overwrites_nothing(bool hasMetItsOwn)
     {
         var world = new TakeoverWorld(3, 1, Small);
         var own = Ensemble(world, 'A', epoch: 3, 1, 2);
@@ -72,7 +72,7 @@ public class TakeoverIdentityTests
     }
 
     [Fact]
-    public void A_late_member_does_not_follow_an_ensemble_that_has_another_disk_in_its_place()
+    public void A_late_member_does_not_follow_a_cluster_that_lists_another_disk_under_its_id()
     {
         var world = new TakeoverWorld(3, 1, Small);
         var others = Ensemble(world, 'B', epoch: 40, 1, 2, 3);
@@ -107,7 +107,7 @@ public class TakeoverIdentityTests
     }
 
     [Theory, InlineData(1, 0), InlineData(1, 1), InlineData(3, 1), InlineData(5, 0)]
-    public void Each_ensemble_has_an_id_of_its_own_that_lasts(int voters, int observers)
+    public void Each_cluster_gets_a_unique_id_that_survives_restarts(int voters, int observers)
     {
         var world = new TakeoverWorld(voters, 1, Small, observers);
         int[] ids = [.. Enumerable.Range(1, voters + observers)];
@@ -123,7 +123,7 @@ public class TakeoverIdentityTests
     }
 
     [Fact]
-    public void Whenever_a_member_fails_the_others_agree_on_one_id_and_none_serves_without_it() =>
+    public void Members_agree_on_one_cluster_id_before_serving_even_if_one_fails_during_the_takeover() =>
         Gen.Select(Gen.ULong[0, 1000], Gen.Int[0, 70], Gen.Int[0, 2], Gen.Bool).Sample(static (seed, steps, failing, isThirdLate) =>
         {
             var world = new TakeoverWorld(3, seed, Small);

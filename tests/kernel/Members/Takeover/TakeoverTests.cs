@@ -23,7 +23,7 @@ public class TakeoverTests
     private static readonly Gen<int[]> Orders = Gen.Shuffle((int[])[1, 2, 3]);
 
     [Fact]
-    public void A_majority_serves_the_newest_of_its_histories_and_the_last_member_gets_it() =>
+    public void After_a_takeover_all_members_serve_the_newest_history_of_the_first_majority() =>
         Gen.Select(Gen.Int[0, 600].Array[80], Gen.Int[2, 40], Plans.Array[3], Orders, Gen.ULong[0, 1000]).Sample(
             static (choices, committed, plans, order, seed) =>
             {

@@ -149,7 +149,7 @@ public class JournalReaderTests
     [Theory]
     [InlineData(0)]
     [InlineData(JournalRecord.HeaderBytes)]
-    public void A_corrupt_record_is_named_and_earlier_ones_are_delivered(int at)
+    public void A_corrupt_record_is_reported_with_its_offset_and_earlier_records_are_delivered(int at)
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b", "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + 72 + at] ^= 1;

@@ -43,7 +43,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_record_larger_than_a_segment_has_its_own()
+    public void A_record_larger_than_the_segment_size_gets_its_own_segment()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8704).FlushEach(1, "a", new string('b', 5000), "c").Rest();
         Assert.Equal(["a", new string('b', 5000), "c"], folder.Restarted().Bodies);
@@ -113,7 +113,7 @@ public class JournalTests
 
     [Theory]
     [InlineData(0), InlineData(3)]
-    public void The_end_of_a_flush_only_postpones_the_deadline(int milliseconds)
+    public void A_completed_flush_never_moves_the_tail_mark_deadline_earlier(int milliseconds)
     {
         var folder = StorageHarness.Founded().FlushEach(1, "a").Append(1, "b");
         folder.Submit();
@@ -125,7 +125,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_flush_that_hangs_leaves_no_deadline()
+    public void No_tail_mark_deadline_remains_while_a_flush_hangs()
     {
         var folder = StorageHarness.Founded().FlushEach(1, "a").Append(1, "b");
         folder.Submit();
@@ -134,7 +134,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_batch_does_not_repeat_the_tail_mark()
+    public void A_batch_writes_no_flush_mark_that_the_tail_mark_already_covers()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle();
         folder.Rest();
@@ -167,7 +167,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void At_intervals_a_mark_is_written_with_a_batch_under_the_same_flush()
+    public void Periodic_flush_marks_share_the_flush_of_a_batch()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle();
         folder.Disk.Log.Clear();

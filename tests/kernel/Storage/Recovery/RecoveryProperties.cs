@@ -43,7 +43,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void A_journal_truncated_at_any_byte_gives_the_prefix_or_is_refused_if_a_witness_covers_the_cut()
+    public void A_truncated_journal_is_rejected_if_a_flush_mark_covers_the_cut_and_else_yields_its_prefix()
     {
         var (folder, bodies) = Written(1 << 20, [new([3, 90, 0], false), new([17, 200], true), new([5, 8, 300], false)]);
         var whole = folder.Disk[DiskFileKind.Journal, 1];
@@ -82,7 +82,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void The_unflushed_part_truncated_at_any_byte_gives_every_complete_record()
+    public void Truncating_the_unflushed_tail_at_any_byte_keeps_every_complete_record()
     {
         var (folder, bodies) = Written(1 << 20, [new([3, 90, 0], true)]);
         var flushedEnd = folder.Disk[DiskFileKind.Journal, 1].Length;
@@ -100,7 +100,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void Any_changed_sector_is_harmless_or_truncated_after_the_witnesses_or_refused_by_name()
+    public void A_corrupt_sector_loses_at_most_the_unmarked_tail_or_fails_recovery_naming_the_file()
     {
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, Gen.Bool).Sample((segmentBytes, batches, snapshotAt,
             restarts, hasOlder) =>
@@ -173,7 +173,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void In_an_ensemble_no_changed_sector_is_refused_and_lost_records_have_a_repair_target()
+    public void A_cluster_member_recovers_from_any_corrupt_sector_and_gets_a_repair_target_for_lost_records()
     {
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, Gen.Bool).Sample((segmentBytes, batches, snapshotAt,
             restarts, hasOlder) =>
@@ -227,7 +227,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void No_changed_sector_invents_a_record_and_a_repair_target_stays()
+    public void Corrupt_sectors_never_produce_a_false_record_and_the_repair_target_survives_a_restart()
     {
         var genFlips = Gen.Select(Gen.Int[0, 999], Gen.Int[0, 999]).Array[1, 5];
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, genFlips).Sample(

@@ -9,7 +9,7 @@ public class RecoveryTests
     private const int OneRecord = 72;   // with a body of one to eight bytes
 
     [Fact]
-    public void An_empty_folder_is_empty()
+    public void An_empty_data_directory_is_recovered_as_empty_every_time()
     {
         var folder = new StorageHarness();
         Assert.Equal(RecoveryResult.Empty, folder.Recover());
@@ -101,7 +101,7 @@ public class RecoveryTests
     [InlineData(DiskFileKind.Superblock, 0)]
     [InlineData(DiskFileKind.TailMark, 4096)]
     [InlineData(DiskFileKind.Journal, 0)]
-    public void A_newer_format_version_is_refused_by_name(DiskFileKind kind, int offset)
+    public void A_newer_format_version_is_rejected_with_advice_to_upgrade(DiskFileKind kind, int offset)
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         var file = folder.Disk[kind, kind == DiskFileKind.Journal ? 1UL : 0];
@@ -131,7 +131,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void An_unreadable_sector_is_refused_by_file_and_offset()
+    public void An_unreadable_sector_fails_recovery_naming_the_file_and_offset()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.Disk.OutcomeOf = effect => effect is { Kind: EffectKind.DiskRead, Place: { File.Kind: DiskFileKind.Journal, Offset: > 0 } }
@@ -158,7 +158,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void Surviving_records_of_a_torn_batch_after_a_lost_one_are_not_corruption()
+    public void Intact_records_after_the_gap_in_a_torn_batch_are_not_corruption()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.Append(1, new string('b', 600), new string('c', 600), new string('d', 600)).Submit().PerformOne();
@@ -174,7 +174,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_bad_sector_in_the_last_batch_before_a_pause_is_corruption()
+    public void A_bad_sector_in_the_last_batch_before_an_idle_period_is_corruption()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "k").Rest();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
@@ -197,7 +197,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_torn_mark_leaves_the_previous_one()
+    public void A_torn_tail_mark_falls_back_to_the_previous_mark()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest().Append(1, "b").Rest();
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);   // the fifth mark is in the second slot
@@ -314,7 +314,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_misplaced_record_among_those_that_the_snapshot_includes_is_no_other_history()
+    public void A_misplaced_record_covered_by_the_snapshot_does_not_discard_later_entries()
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b", "c").Rest();
         folder.TakeSnapshot(1, "abc");
@@ -326,7 +326,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void An_entry_that_contains_the_bytes_of_a_record_is_not_taken_for_one()
+    public void A_record_forged_inside_an_entry_body_is_not_accepted()
     {
         // With a forged record, a client could make an incomplete write look like corruption. This requires the disk id, which clients do
         // not know.
@@ -339,7 +339,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_start_neither_reads_nor_offers_the_records_of_segments_that_the_snapshot_includes()
+    public void Segments_covered_by_the_snapshot_are_neither_read_at_startup_nor_offered_to_followers()
     {
         var folder = WithTwoSnapshots();
         folder.Disk.OutcomeOf = effect => IsRead(effect, segment: 2, SegmentHeader.RecordsAt) ? DiskOutcome.Failed : DiskOutcome.Done;
@@ -350,7 +350,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_corrupt_slot_of_the_tail_mark_is_logged_and_the_newest_segment_is_named_again()
+    public void A_corrupt_tail_mark_slot_is_logged_and_loss_of_the_newest_segment_is_still_detected()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b");
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);

@@ -104,7 +104,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void The_header_of_a_corrupt_record_can_be_the_target()
+    public void The_repair_target_can_come_from_the_header_of_a_record_with_a_corrupt_body()
     {
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record
@@ -126,7 +126,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void An_earlier_target_does_not_stand_for_corrupt_entries_of_a_later_term()
+    public void Corrupt_entries_of_a_later_term_replace_an_earlier_repair_target()
     {
         var folder = TenEntries();
         Rot(folder, 2);
@@ -153,7 +153,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_mark_lost_with_the_tail_leaves_no_target()
+    public void A_lost_tail_mark_makes_the_repair_target_unknown()
     {
         var folder = TenEntries().Append(4, "k").Rest();
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);
@@ -217,7 +217,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_corrupt_only_snapshot_leaves_an_empty_member_with_a_repair_target()
+    public void Corruption_of_the_only_snapshot_leaves_an_empty_member_with_a_repair_target()
     {
         var folder = TenEntries(segmentBytes: 8280 + 2 * OneRecord);
         folder.TakeSnapshot(1, "state of ten");
@@ -244,7 +244,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_corrupt_snapshot_and_a_corrupt_journal_leave_the_target_of_the_journal()
+    public void The_repair_target_is_the_end_of_the_journal_if_both_snapshot_and_journal_are_corrupt()
     {
         var folder = TenEntries(segmentBytes: 64 << 10);
         folder.TakeSnapshot(1, "state of ten");
@@ -301,7 +301,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_member_with_a_disk_id_and_without_an_ensemble_is_recovered_as_such()
+    public void A_member_that_has_not_joined_a_cluster_keeps_its_disk_id_after_a_crash()
     {
         var folder = new StorageHarness { IsAlone = false };
         Assert.Equal(RecoveryResult.Empty, folder.Recover());
@@ -321,7 +321,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void Entries_that_may_not_be_applied_yet_fit_into_the_memory_of_the_writer()
+    public void Recovery_buffers_no_more_uncommitted_entries_than_the_writer_held_in_memory()
     {
         var folder = Founded(segmentBytes: 10096);
         for (var i = 0; i < 60; i++)

@@ -42,7 +42,7 @@ public class SetAsideTests
 
     [Theory]
     [InlineData(DiskOutcome.Failed), InlineData(DiskOutcome.Missing)]
-    public void Any_needed_read_that_fails_ends_the_start_and_changes_nothing(DiskOutcome outcome)
+    public void Any_failed_required_read_aborts_startup_and_changes_no_file(DiskOutcome outcome)
     {
         var folder = Started(WithCorruptSnapshot(), RecoveryResult.Corrupt).Append(4, "a", "b").Rest();
         folder.TakeSnapshot(1, "state of two");
@@ -62,7 +62,7 @@ public class SetAsideTests
     }
 
     [Fact]
-    public void The_whole_folder_is_set_aside_wherever_a_crash_interrupts_the_start()
+    public void The_whole_data_directory_is_set_aside_even_if_a_crash_interrupts_startup()
     {
         for (var requests = 0; requests < 40; requests++)
         {
@@ -77,7 +77,7 @@ public class SetAsideTests
 
     [Theory]
     [InlineData(EffectKind.DiskWrite), InlineData(EffectKind.DiskSetAside)]
-    public void Without_space_for_the_copy_the_start_ends_and_deletes_nothing(EffectKind failing)
+    public void Startup_fails_and_deletes_nothing_without_space_for_the_set_aside_copy(EffectKind failing)
     {
         var folder = WithCorruptSnapshot();
         var files = folder.Disk.Files;
@@ -101,7 +101,7 @@ public class SetAsideTests
 
     [Theory]
     [InlineData(4, 11, false), InlineData(4, 12, false), InlineData(4, 13, true), InlineData(5, 13, false)]
-    public void A_received_snapshot_contains_the_copy_if_it_continues_its_term(uint term, ulong index, bool contains)
+    public void The_set_aside_copy_is_deleted_after_installing_a_later_snapshot_of_the_same_term(uint term, ulong index, bool contains)
     {
         var next = Started(WithCorruptSnapshot(), RecoveryResult.Corrupt);
         next.Recovery.SetAside.Installed(new(new(index), new(term), Chain: 1));
@@ -134,7 +134,7 @@ public class SetAsideTests
     }
 
     [Fact]
-    public void The_copy_of_an_earlier_repair_stops_the_next_one()
+    public void A_leftover_set_aside_copy_blocks_the_next_repair()
     {
         var folder = TenEntries();
         Rot(folder, 5);

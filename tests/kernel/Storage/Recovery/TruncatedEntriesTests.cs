@@ -24,7 +24,7 @@ public class TruncatedEntriesTests
         static (truncated, lengths, isIdleAfter, hasSnapshot) => new Batch(truncated, lengths, isIdleAfter, hasSnapshot));
 
     [Fact]
-    public void No_corruption_lets_a_member_forget_an_entry_that_an_intact_mark_names()
+    public void No_corruption_lets_a_member_forget_an_entry_covered_by_an_intact_flush_mark()
     {
         Gen.Select(GenSegmentBytes, GenBatch.Array[2, 6], Gen.Int[0, 999].Array[2, 6], GenSeldom).Sample((segmentBytes, batches, picks,
             losesFile) =>

@@ -31,7 +31,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void The_content_waits_while_too_much_is_in_flight()
+    public void The_snapshot_writer_applies_backpressure_while_too_many_bytes_are_in_flight()
     {
         var writer = new SnapshotWriter(1 << 20, new());
         var effects = new Effects();
@@ -120,7 +120,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void Any_changed_sector_of_a_single_snapshot_is_refused_by_file_and_offset()
+    public void Any_corrupt_sector_of_the_only_snapshot_fails_recovery_naming_the_file_and_offset()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.TakeSnapshot(1, [.. Records[..50], new string('L', 20_000), .. Records[500..520]]);
