@@ -5,7 +5,7 @@ internal enum Activity
 {
     /// <summary>The process does not run.</summary>
     Down,
-    /// <summary>The process stands still.</summary>
+    /// <summary>The process is suspended.</summary>
     Paused,
     /// <summary>A member believes that it leads.</summary>
     Leading,
@@ -17,11 +17,11 @@ internal enum Activity
     Connecting,
     /// <summary>A client does its work.</summary>
     Working,
-    /// <summary>A client gets no write confirmed.</summary>
+    /// <summary>A client's writes are not being acknowledged.</summary>
     Stalled,
     /// <summary>An instance of a service believes that it is registered.</summary>
     Registered,
-    /// <summary>A client has no place in its queue yet.</summary>
+    /// <summary>A client has no znode in its lock queue yet.</summary>
     Joining,
     /// <summary>A client waits for a lock or for leadership.</summary>
     Waiting,

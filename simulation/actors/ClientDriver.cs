@@ -134,7 +134,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
         }
     }
 
-    /// <summary>Delivers notifications in order, also those that arise during delivery. Those of a former session are dropped.</summary>
+    /// <summary>Delivers notifications in order, including any raised during delivery. Drops notifications of earlier sessions.</summary>
     private void Notify()
     {
         if (_isNotifying)

@@ -22,7 +22,7 @@ internal interface IActor
     /// <summary>Whether the program has finished and waits for no reply.</summary>
     bool IsFinished { get; }
 
-    /// <summary>Returns what the program believes at an instant of its own clock, or null if it does not tell. Changes nothing.</summary>
+    /// <summary>Returns the program's own view of its state at a local time, or null if it reports none. Has no side effects.</summary>
     ActorStatus? StatusAt(Instant now) => null;
 
     /// <summary>Starts the program. This is the first call.</summary>
@@ -68,18 +68,18 @@ internal interface IActorPorts
     /// </summary>
     void Connect(ServerId member);
 
-    /// <summary>Sends bytes, also before the connection is established. Without a connection they are ignored.</summary>
+    /// <summary>Sends bytes, even while still connecting. Without a connection they are ignored.</summary>
     void Send(ReadOnlySpan<byte> bytes);
 
     /// <summary>Closes the connection. No more calls follow for it.</summary>
     void Close();
 
-    /// <summary>Tells the checkers until when the program relies on its session, and which drift it assumes, per million.</summary>
+    /// <summary>Reports the session's fence to the checkers, with the assumed clock drift in parts per million.</summary>
     void Relies(SessionId session, Instant fence, int drift);
 
     /// <summary>Lets the checkers see the real client after a step.</summary>
     void Stepped(Kernel.Clients.ClientSession client);
 
-    /// <summary>Leaves the session to the witness of the computer, if it has one. Repeated calls for a session change nothing.</summary>
+    /// <summary>Writes the session file for the machine's witness, if there is one. Repeated calls for a session do nothing.</summary>
     void WriteSessionFile(SessionId session, ReadOnlySpan<byte> password);
 }

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client program that takes a step at intervals, in one session after the other.</summary>
+/// <summary>A client program that takes a step at intervals, and opens a new session whenever its session ends.</summary>
 internal abstract class PeriodicClient(ClientPlan plan, IActorPorts ports, ClientSettings settings) : ClientActor(ports)
 {
     private Instant _nextStep;

@@ -8,7 +8,7 @@ internal sealed class WorkloadProgress
     /// <summary>The number of steps so far.</summary>
     public int Step { get; set; }
 
-    /// <summary>Sets the seed of all steps from the first random numbers that it gets.</summary>
+    /// <summary>Draws the seed for all steps on the first call. Later calls, after a restart, keep that seed.</summary>
     public void Begin(SeededRandom random)
     {
         if (_seed == 0)

@@ -32,10 +32,10 @@ internal sealed class AddressBook(World world)
     public bool HasRightAddress(Member member) =>
         member.Id.Value <= _machines.Length && member.PeerAddress == LineOf(member.Id).PeerAddress;
 
-    /// <summary>Gives a server that is down other addresses.</summary>
+    /// <summary>Assigns new addresses to a stopped server.</summary>
     public void Place(EnsembleMember line) => _machines[world.NodeOf(line.Id)].Line = line;
 
-    /// <summary>Writes the current addresses of some servers into the configuration of each of them. Wildcards stay.</summary>
+    /// <summary>Writes the current addresses of the given servers into each one's configuration, preserving wildcard addresses.</summary>
     public void WriteLines(IReadOnlyList<MemberComputer> servers)
     {
         foreach (var reader in servers)
@@ -49,7 +49,7 @@ internal sealed class AddressBook(World world)
     public Settings Configure(MemberComputer member) =>
         _machines[member.Node].Lines is { } lines ? member.Settings with { Ensemble = lines } : member.Settings;
 
-    /// <summary>Follows the contacts of a server after a batch, as its host does.</summary>
+    /// <summary>Updates a server's links if the batch changed its contacts, as a real host does.</summary>
     public void BatchEnded(MemberComputer member)
     {
         var server = member.Server!;
@@ -67,8 +67,9 @@ internal sealed class AddressBook(World world)
         Names(one.Server!.Contacts, other) || Names(other.Server!.Contacts, one);
 
     /// <summary>
-    /// Returns whether two servers have no link, and need not get one. Members at their listed addresses must find each other. Nobody
-    /// has to dial a non-member, so it must find only the members in its lines. The contacts of the servers do not count here.
+    /// Returns whether two servers are disconnected and are allowed to stay so. Members at their listed addresses must connect. No member
+    /// has to dial a non-member, so a non-member must reach only the members in its own server lines. The result does not depend on the
+    /// servers' contacts.
     /// </summary>
     public bool MayStayApart(MemberComputer one, MemberComputer other)
     {
@@ -87,7 +88,7 @@ internal sealed class AddressBook(World world)
     public bool IsStranded(MemberComputer server) =>
         Listed.Find(server.Id) is null && world.Leader is { } leader && MayStayApart(server, leader);
 
-    /// <summary>Returns whether some lines have the id of a server, with the peer address at which it listens.</summary>
+    /// <summary>Returns whether the server lines list the given server with its actual peer address.</summary>
     public bool Names(IReadOnlyList<EnsembleMember> lines, MemberComputer server) =>
         lines.Exists(line => line.Id == server.Id && line.PeerAddress == LineOf(server.Id).PeerAddress);
 }

@@ -67,7 +67,7 @@ internal sealed class MoveWorlds
         return WithFaults() with { Lines = DrawWildcards() };
     }
 
-    /// <summary>Adds a move or a cloning. A server may have missed the last changes or start late, and the first leader may fail.</summary>
+    /// <summary>Adds a move or clone fault. A server may miss the last changes or start late, and the first leader may fail.</summary>
     private void StopAndStart(string kind, int at, List<ServerId> servers)
     {
         var duration = 1 + _chance.Below(1000);
@@ -80,7 +80,7 @@ internal sealed class MoveWorlds
 
     private void Reconfigure(List<ServerId> servers, params string[] changes)
     {
-        // Most seeds have an early reconfig, because a list that no reconfig has changed follows the server lines anyway.
+        // Most seeds reconfigure early. Until the first reconfig, the member list simply follows the server lines, so a move is trivial.
         if (_chance.Below(4) > 0)
             Add(_chance.Below(500), "reconfig 1 add");
         for (var count = _chance.Below(7); count > 0; count--)

@@ -5,7 +5,7 @@ namespace Quorate.Simulation;
 /// The operator corrects the member list only for a server that has moved while others stayed. A cluster that has moved as a whole gets
 /// no help, and neither do clones, except that the operator removes the members that were not cloned.
 /// <para>
-/// The world follows the clones, and leaves their originals out: a clone that dials an original has already broken the rule. Servers
+/// Each clone replaces its original in the simulation. The originals are not needed, because merely dialing one is a violation. Servers
 /// that were not cloned keep running at their addresses.
 /// </para>
 /// </remarks>
@@ -23,7 +23,9 @@ internal sealed class Moves(World world)
     private bool IsSettled =>
         world.Leader is not null && NextChange() is null && AddressBook.Listed.Members.All(AddressBook.HasRightAddress);
 
-    /// <summary>Moves or clones servers that have just been stopped. They stay where they are until the cluster exists.</summary>
+    /// <summary>
+    /// Moves or clones servers that have just been stopped. Does nothing before the cluster has formed, or after cloning.
+    /// </summary>
     public void Begin(FaultKind kind, IReadOnlyList<MemberComputer> servers)
     {
         if (AddressBook.Listed.Members.Count == 0 || _clones.Count > 0)
@@ -47,7 +49,7 @@ internal sealed class Moves(World world)
             return null;
         return (membership.IsObserver(moved.Id) ? MemberChange.Observe : MemberChange.Add, [moved.Id]);
 
-        // Before the first reconfig, the next leader may put its outdated lines into the list.
+        // Until the first reconfig, a new leader may overwrite the member list with its outdated server lines.
         bool IsUnannounced(Member member) =>
             _movedSingly.Contains(member.Id) && (!AddressBook.HasRightAddress(member) || !leader.MemberList!.IsReconfigured);
     }

@@ -1,11 +1,11 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the autopilot (kernel/docs/design/autopilot.md). There is only one ensemble. A voter can start without a line. Each
-/// change has working majorities, and accepts only servers at their addresses. It follows a list that both majorities have, or replaces
-/// one disk by a stable, empty one, and not too often.
+/// Checks the autopilot (kernel/docs/design/autopilot.md). Only one cluster ever forms. A voter can start even if its members file omits
+/// it. Each change has working old and new majorities, and accepts only servers reached at their listed addresses. A change either follows
+/// a desired member list that both majorities share, or replaces one disk with a stable, empty disk, subject to a rate limit.
 /// </summary>
-/// <remarks>It uses only the inputs that servers have read and the frames that they have sent, and no response to a survey.</remarks>
+/// <remarks>The checker observes only the servers' inputs and sent frames. It does not rely on their survey responses.</remarks>
 internal sealed class AutopilotRule(World world) : MemberChecker
 {
     /// <summary>The largest difference between the wall clocks of two leaders, with their drift.</summary>
@@ -13,16 +13,14 @@ internal sealed class AutopilotRule(World world) : MemberChecker
 
     private sealed class Observed
     {
-        /// <summary>
-        /// The lists that the server has had, each with the time at which the server last read another list in its place.
-        /// </summary>
+        /// <summary>Each desired member list that the server has read, with the time when it was last superseded.</summary>
         public Dictionary<Membership, TrueTime> WantedUntil { get; } = [];
         public Membership Wanted { get; set; } = Membership.Empty;
 
-        /// <summary>For each link, the sender of its frames, and since when there has been no other, by the server's clock.</summary>
+        /// <summary>For each link, the identity of the current peer, and the local time when its first frame arrived.</summary>
         public Dictionary<ulong, (PeerIdentity Sender, Instant Since)> Links { get; } = [];
 
-        /// <summary>The links whose servers the host has reached at their addresses.</summary>
+        /// <summary>The peers that the host has confirmed to be reachable at their listed addresses.</summary>
         public HashSet<ulong> Reached { get; } = [];
         public (Term Term, Membership? Membership) Led { get; set; }
         public (TrueTime At, LogIndex Committed) LastSurvey { get; set; }
@@ -31,12 +29,12 @@ internal sealed class AutopilotRule(World world) : MemberChecker
     private readonly Observed[] _servers = [.. world.Scenario.Ids.Select(static _ => new Observed())];
     private readonly Dictionary<(ulong DiskId, Term Term), LogIndex> _acknowledged = [];
     private readonly Dictionary<ServerId, WallTime> _replacedAt = [];
-    private readonly HashSet<ServerId> _leftWithoutAddress = [];   // their folders may have no line for them
+    private readonly HashSet<ServerId> _leftWithoutAddress = [];   // their data directories may not store their own address
     private Membership _committed = Membership.Empty;
     private LogIndex _applied;
     private ulong _ensemble;
 
-    /// <summary>All lists that servers have read in usable files.</summary>
+    /// <summary>All desired member lists that servers have read from valid members files.</summary>
     private IEnumerable<Membership> Lists =>
         _servers.SelectMany(static server => server.WantedUntil.Keys).Where(static list => list.Voters.Count > 0);
 
@@ -47,7 +45,7 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         Of(member).Reached.Clear();
     }
 
-    /// <summary>Checks the line that a server with a usable file has found for its start; null if it has found none.</summary>
+    /// <summary>Checks the server line that a starting server with a valid members file chose as its own (null if none).</summary>
     public void Starts(MemberComputer member, ulong diskId, EnsembleMember? own)
     {
         if (own is not null && own.Id != member.Id)
@@ -174,7 +172,10 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         bool IsUnwanted(Member member) => Lists.Any(list => list.Find(member.Id) is null && IsShared(list, leader, before));
     }
 
-    /// <summary>A change either takes nothing away, or ends with exactly the list. So the voters are never fewer than in both.</summary>
+    /// <summary>
+    /// Returns whether a desired member list justifies a change. The change must either only add or promote members, or result in exactly
+    /// that list. So the voter count never drops below both the previous and the desired count.
+    /// </summary>
     private static bool Justifies(Membership list, Membership before, Membership next)
     {
         var takesNothingAway = IdsOf(next).IsSupersetOf(IdsOf(before)) && VotersOf(next).IsSupersetOf(VotersOf(before));
@@ -183,7 +184,7 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         return addsOnlyWanted && (takesNothingAway || HaveSameRoles(list, next));
     }
 
-    /// <summary>Returns whether a majority of a membership has had a list since the last survey of a leader.</summary>
+    /// <summary>Returns whether a majority of voters has had the given desired member list since the leader's last survey.</summary>
     private bool IsShared(Membership list, MemberComputer leader, Membership membership) => IsMajority(
         membership, voter => Of(voter.Id).WantedUntil.TryGetValue(list, out var until) && until >= Of(leader.Id).LastSurvey.At);
 

@@ -2,7 +2,7 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The world of the swarm in which an autopilot meets differing files, lost disks, disks that return, and partitions.</summary>
+/// <summary>The swarm world that tests the autopilot with conflicting members files, lost and returning disks, and partitions.</summary>
 internal sealed class AutopilotWorld
 {
     private const int StormMilliseconds = 40_000;
@@ -33,7 +33,7 @@ internal sealed class AutopilotWorld
         };
     }
 
-    /// <summary>Returns such a world with the members of a scenario without faults.</summary>
+    /// <summary>Derives an autopilot scenario from a fault-free scenario.</summary>
     public static Scenario Draw(Scenario plain) => SwarmWorlds.WithModerateLoad(new AutopilotWorld(plain).WithFaults());
 
     private Scenario WithFaults()

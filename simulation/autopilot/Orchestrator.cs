@@ -1,10 +1,10 @@
 namespace Quorate.Simulation;
 
-/// <summary>What surrounds servers with an autopilot: a file of wanted members for each, and disks that are taken out and put in.</summary>
+/// <summary>Simulates the environment of servers with an autopilot: their members files, and the swapping of their disks.</summary>
 /// <remarks>
-/// In the calm phase all servers get the list that was written last, and run at its addresses. The only help for the autopilot is the one
-/// that the guides ask for: a disk that came back after it was replaced is emptied, an address that the leader reports is taken back, and
-/// servers that wrong addresses have left without a leader get correct lines.
+/// In the calm, all servers get the latest desired member list, and run at its addresses. The simulated operator intervenes only as the
+/// guides instruct: it wipes a replaced disk that has returned, reverts an address change that the leader reports, and corrects the server
+/// lines if wrong addresses have left the cluster without a leader.
 /// </remarks>
 internal sealed class Orchestrator
 {
@@ -20,7 +20,7 @@ internal sealed class Orchestrator
         public bool IsFileUsable { get; set; } = true;
         public bool NamesFounders { get; set; } = true;
 
-        /// <summary>The line with which the server last started, and at whose address it runs; null if that start was refused.</summary>
+        /// <summary>The server's own line at its last start, which determines its address; null if it refused to start.</summary>
         public EnsembleMember? Own { get; set; }
         public bool IsRefused { get; set; }
 
@@ -44,7 +44,7 @@ internal sealed class Orchestrator
             world.AddressBook.Place(new WantedLine(id).ToLine());
     }
 
-    /// <summary>Reads the file and the folder as a starting process does. Returns false if it refuses to start.</summary>
+    /// <summary>Finds a starting server's own line in its members file or data directory. Returns false if it refuses to start.</summary>
     public bool TryFindOwnLine(MemberComputer member)
     {
         var machine = _machines[member.Node];
@@ -67,11 +67,11 @@ internal sealed class Orchestrator
         }
     }
 
-    /// <summary>Returns whether a server is down because neither its file nor its folder names it.</summary>
+    /// <summary>Returns whether a server is down because neither its members file nor its data directory lists it.</summary>
     public bool HasNoLine(MemberComputer member) =>
         _machines[member.Node] is { IsRefused: true, IsFileUsable: true } machine && !machine.Lines.Any(line => line.Id == member.Id);
 
-    /// <summary>Returns the settings for a start that has found its line.</summary>
+    /// <summary>Returns a server's startup settings, after <see cref="TryFindOwnLine"/> has succeeded.</summary>
     public Settings Configure(MemberComputer member)
     {
         var machine = _machines[member.Node];
@@ -116,7 +116,7 @@ internal sealed class Orchestrator
             _machines[member.Node].DiskId = identity.DiskId;
     }
 
-    /// <summary>Does what hosts and their supervisors do each second.</summary>
+    /// <summary>Runs the once-per-second tasks of hosts and their supervisors.</summary>
     public void Tick()
     {
         if (_world.Phase >= Phase.Calm)
@@ -139,7 +139,9 @@ internal sealed class Orchestrator
         }
     }
 
-    /// <summary>Says what the autopilot has yet to do; null if the members are as wanted, each with its present disk.</summary>
+    /// <summary>
+    /// Describes the autopilot's remaining work; null if the membership has the desired members with their current disks.
+    /// </summary>
     public string? Unrest()
     {
         if (_world.Leader?.Server?.Membership is not { } membership)
@@ -165,7 +167,9 @@ internal sealed class Orchestrator
         member.AllowUp();
     }
 
-    /// <summary>Stands for a supervisor, which tries again and again. Only a changed file can change the result.</summary>
+    /// <summary>
+    /// Simulates a supervisor that keeps restarting a failed server. A retry can succeed only after the members file changes.
+    /// </summary>
     private void StartIfRefused(MemberComputer member)
     {
         if (_machines[member.Node].IsRefused)
@@ -188,8 +192,8 @@ internal sealed class Orchestrator
         member.IsUp && _newest.Any(line => line.Id == member.Id && !IsAtAddress(line.ToLine()));
 
     /// <summary>
-    /// Restarts all servers at their listed addresses, and with lines for all, if members that are elsewhere have found no leader
-    /// (hosts/docs/operating/recovery.md#lost-majority).
+    /// If members at wrong addresses have left the cluster without a leader, restarts all servers at their listed addresses with a complete
+    /// members file (hosts/docs/operating/recovery.md#lost-majority).
     /// </summary>
     private void CorrectLinesWithoutLeader()
     {
@@ -213,7 +217,7 @@ internal sealed class Orchestrator
         return _world.AddressBook.Listed.Find(line.Id)?.PeerAddress == moved.ToLine().PeerAddress ? moved : line with { HasMoved = false };
     }
 
-    /// <summary>Gives members their listed addresses again, if the leader reports that the file is not followed.</summary>
+    /// <summary>Reverts the address changes in the members file that the leader reports it will not apply.</summary>
     private void TakeBackReportedAddresses()
     {
         if (_world.Leader?.Server is not { } leader)
@@ -233,15 +237,15 @@ internal sealed class Orchestrator
         machine.Removed = new(machine.DiskId, member.Disk.Flushed());
         machine.DiskId = next.DiskId;
         member.Wipe();
-        member.AllowUp();   // the first reason to be down still holds
+        member.AllowUp();   // undoes Wipe's ForceDown; the one above keeps the server down
         member.Disk.Load(next.Files);
         member.AllowUp();
     }
 
-    /// <summary>Returns whether each membership that may be or become the last one has a majority of other disks.</summary>
+    /// <summary>Returns whether both the latest and the applied membership keep a majority without this server's disk.</summary>
     private bool KeepsMajorityWithout(ServerId id)
     {
-        // A confirmation that is on its way can still make this disk a part of the next majority.
+        // A pending reconfig could still make this disk part of the next majority.
         if (_world.Leader is not { Server: { Leads: true, HasPendingReconfig: false } server } leader)
             return false;
         var isOutdated = _world.HistoryCheckers.CommittedHistory.Last > leader.AppliedIndex;

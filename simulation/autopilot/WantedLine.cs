@@ -8,7 +8,7 @@ internal readonly record struct WantedLine(ServerId Id, bool IsObserver = false,
 {
     private const string Observer = "observer", Moved = "moved";
 
-    /// <exception cref="FormatException">The text is no such line.</exception>
+    /// <exception cref="FormatException">The text is not a valid line.</exception>
     public static WantedLine Parse(string text)
     {
         var words = text.Split(':');
@@ -17,7 +17,7 @@ internal readonly record struct WantedLine(ServerId Id, bool IsObserver = false,
         return new(ScenarioValueText.ParseId(words[0]), words.Contains(Observer), words.Contains(Moved));
     }
 
-    /// <summary>Returns the name of the machine of a server, with which both of its addresses begin.</summary>
+    /// <summary>Returns a server's host name, which is the prefix of both of its addresses.</summary>
     public static string HostOf(ServerId id) => $"server-{id}";
 
     public EnsembleMember ToLine()

@@ -27,7 +27,7 @@ public static class Chaos
     /// <summary>The environment variable that limits each check to a single seed.</summary>
     public const string SeedVariable = "QUORATE_SEED";
 
-    /// <summary>Interval of the seeds that run twice, starting with the first. Both runs must be identical.</summary>
+    /// <summary>Every 16th seed, starting with the first, runs twice to check determinism.</summary>
     private const ulong TwiceEvery = 16;
 
     /// <summary>Runs a simulated world once per seed, starting at seed 1. If QUORATE_SEED is set, only that seed runs.</summary>
@@ -83,7 +83,7 @@ public static class Chaos
         if (!twice)
             return first.Run;
         var second = Run(readsCode: false);
-        // The libraries of an application do some things only once in a process, and its author cannot change that.
+        // An application's libraries may do one-time initialization that its author cannot control, so compare two warmed-up runs.
         if (second.Outcome.Digest != first.Outcome.Digest && first.Run.HasApplications && second.Outcome.Violation is null)
             first = Run(readsCode: false);
         if (second.Outcome.Digest != first.Outcome.Digest || second.Outcome.Violation is not null)

@@ -52,7 +52,7 @@ public sealed class ChaosComputer
         _programs.Add(() => program(this));
     }
 
-    /// <summary>Installs an application, whose process starts itself.</summary>
+    /// <summary>Installs an application. The factory creates its process each time the machine starts.</summary>
     internal void Install(Func<ProgramComputer, ProgramRun> newApplication)
     {
         _run.RequireNotStarted("RunApplication must be called");

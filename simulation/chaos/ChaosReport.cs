@@ -3,10 +3,10 @@ using Quorate.Simulation.Timelines;
 
 namespace Quorate.Simulation;
 
-/// <summary>Builds the report of a failed run: its story, a command that repeats it, the smallest scenario and a page.</summary>
+/// <summary>Builds a failed run's report: a timeline, instructions to reproduce it, the shrunk scenario and an HTML page.</summary>
 internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, ChaosRun failed, Outcome outcome)
 {
-    /// <summary>Limits of the search for a smaller scenario, in runs and in events. They keep it to seconds.</summary>
+    /// <summary>Limits on the runs and events spent on shrinking, so that it takes only seconds.</summary>
     private const int RunsMax = 400, ApplicationRunsMax = 40;
     private const long EventsMax = 4_000_000;
 
@@ -83,7 +83,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
         }
     }
 
-    /// <summary>Runs the scenario again, for its story and the diagram of its messages.</summary>
+    /// <summary>Reruns the scenario to record its timeline and message diagram.</summary>
     private (FailureSummary Summary, string Diagram, bool Repeats) Record(Scenario scenario, Violation verdict)
     {
         FailureSummary summary = null!;

@@ -15,7 +15,7 @@ public class ChaosResource
     private readonly SortedDictionary<string, int> _sent = new(StringComparer.Ordinal);
     private readonly List<Act> _acts = [];
 
-    /// <summary>This resource, and the databases of which it is a key. An action counts for all of them.</summary>
+    /// <summary>This resource and, if it is a key, its parent databases. An action is recorded in all of them.</summary>
     private readonly ChaosResource[] _selfAndParents;
 
     internal ChaosResource(ChaosRun run, string name, bool comparesTokens, ChaosResource? parent = null)
@@ -130,13 +130,13 @@ public class ChaosResource
     /// <summary>Returns whether an invariant has failed only because the applications have yet to set up this resource.</summary>
     internal virtual bool IsPremature(Exception problem) => false;
 
-    /// <summary>Frees what the garbage collector cannot, such as files. It is called when the world has ended.</summary>
+    /// <summary>Frees unmanaged resources, such as files, after the simulation has ended.</summary>
     internal virtual void Release() { }
 
-    /// <summary>Records that the calling program sends a request now. The lease that it has for the token says if it may act.</summary>
+    /// <summary>Records a request that the calling program sends now, and whether its lease for the token is still valid.</summary>
     internal TimedAct Begin(long? token, string what) => Begin(token, MayAct(token), what, isDelayed: true);
 
-    /// <summary>Checks that the sender of an action is the only one who acts.</summary>
+    /// <summary>Checks mutual exclusion at the time when an action is sent.</summary>
     internal void CheckSender(TimedAct act)
     {
         if (act.Token is { } token)
@@ -184,11 +184,11 @@ public class ChaosResource
         return answer.Task;
     }
 
-    /// <summary>Returns the function with which an event of the world completes a task of the calling code.</summary>
+    /// <summary>Returns a function that a simulation event uses to complete the caller's task.</summary>
     /// <remarks>
-    /// The task of a program ends in the event, where there is no synchronization context. So libraries that await it with
-    /// ConfigureAwait(false), such as HttpClient, continue at once on the thread of the world. All code of an application would continue
-    /// there, even during a pause or after a crash, so its task ends in its own queue.
+    /// A program's task completes directly in the event, where there is no synchronization context. Libraries that await it with
+    /// ConfigureAwait(false), such as HttpClient, therefore continue inline on the simulation thread. In an application, all code would
+    /// continue inline, even during a pause or after a crash, so the completion is posted to its process's queue instead.
     /// </remarks>
     private Action<Action> ReplyToCaller()
     {

@@ -14,10 +14,10 @@ internal sealed class ChaosRun : IEventTarget
     private static readonly TimeSpan InspectionInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan InvariantInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long after the end of the test an application may still need to start its host.</summary>
+    /// <summary>The extra time that an application gets to start its host after the test has ended.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a fault can still hold an application up after its end: calls arrive late, and clients reconnect.</summary>
+    /// <summary>How long after a fault ends it can still delay an application, through late calls and reconnects.</summary>
     private static readonly TimeSpan FaultAftermath = TimeSpan.FromMinutes(1);
 
     private const int Ends = 0, Inspects = 1, Arrives = 2, ChecksInvariants = 3;
@@ -105,19 +105,19 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>The assembly of the code that describes the world.</summary>
     public Assembly TestAssembly => _description.Method.Module.Assembly;
 
-    /// <summary>Whether a fault has begun, or a call of a resource was late or lost.</summary>
+    /// <summary>Whether a fault has begun, or a call to a resource was delayed or lost.</summary>
     public bool HasHadFault => _lastDisturbedCall is not null || _world is { HasHadFault: true };
 
-    /// <summary>Whether an application has outlasted its shutdown timeout while a fault may have held it up.</summary>
+    /// <summary>Whether an application exceeded its shutdown timeout at a time when a fault could have been the cause.</summary>
     public bool HasExcusedShutdown { get; set; }
 
-    /// <summary>Whether the test has ended, and the applications are about to shut down once more. No call is late then.</summary>
+    /// <summary>Whether the shutdown is being repeated without faults after the test. No long call delays are injected then.</summary>
     public bool RepeatsShutdown { get; private set; }
 
     /// <summary>The last time at which an application called an instance that was not up yet, or null.</summary>
     public TrueTime? LastEarlyCall { get; set; }
 
-    /// <summary>The classes of faults of the storm that has begun; none at other times.</summary>
+    /// <summary>The fault classes of the current storm; none outside a storm.</summary>
     public Faults StormFaults => _period is { HasBegun: true } period ? period.Faults : Faults.None;
 
     public List<Requirement> Invariants { get; } = [];
@@ -137,7 +137,7 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>The calm periods so far, including the current one.</summary>
     public IReadOnlyList<(TrueTime From, TrueTime To)> Calms => _calms;
 
-    /// <summary>When the aftermath of all faults so far is over.</summary>
+    /// <summary>The time from which no past fault can delay an application any longer.</summary>
     private TrueTime UndisturbedFrom
     {
         get
@@ -153,7 +153,7 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Runs the world to its end, or to the first violation.</summary>
     public Outcome Run()
     {
-        // An application watches its own tasks. That includes those that end with the exception of a resource.
+        // Ignore exceptions in applications, which track their own failed tasks, including those failed by a resource.
         using var faults = new UnobservedExceptions(() => HasApplications && !SimulatedContext.IsSimulated ? null : (CurrentProgram, Now));
         _faults = faults;
         Task? test = null;
@@ -256,7 +256,7 @@ internal sealed class ChaosRun : IEventTarget
     }
 
     /// <summary>Reports the first invariant that does not hold, in the middle of a storm or a calm.</summary>
-    /// <param name="after">The action before which they held, or null.</param>
+    /// <param name="after">The action that triggered the check, or null.</param>
     public void CheckInvariants(TimedAct? after)
     {
         foreach (var invariant in Invariants)
@@ -270,7 +270,7 @@ internal sealed class ChaosRun : IEventTarget
             }
     }
 
-    /// <summary>Records that a call of a resource is late or lost, which is a fault too.</summary>
+    /// <summary>Records that a call to a resource was delayed or lost, which counts as a fault.</summary>
     public void CallDisturbed() => _lastDisturbedCall = Now;
 
     /// <summary>Returns whether a fault may have held up an application at or after a time.</summary>
@@ -311,7 +311,8 @@ internal sealed class ChaosRun : IEventTarget
         }
         if (what == ChecksInvariants)
         {
-            // An invariant may be about state that changes without an action. It need not hold once the computers are switched off.
+            // Check periodically, because state can change without an action. Stop after the last period: invariants need not hold once the
+            // machines are switched off.
             if (_period is null)
                 return;
             CheckInvariants(after: null);
@@ -428,7 +429,9 @@ internal sealed class ChaosRun : IEventTarget
         RunUntil(Now + IdleLimit, () => !Computers.Any(static computer => computer.Running is { IsShuttingDown: true }));
     }
 
-    /// <summary>Lets the world go on until each application has started its host. One that never starts would break no invariant.</summary>
+    /// <summary>
+    /// Runs until every application has started its host. Otherwise an application that never starts would pass trivially.
+    /// </summary>
     private void AwaitStarts()
     {
         var starting = Computers.Where(static computer => computer.IsStarting).ToList();
@@ -448,7 +451,9 @@ internal sealed class ChaosRun : IEventTarget
         }
     }
 
-    /// <summary>Lets the world go on until the applications have awaited the tasks that have failed so far, or have had time to.</summary>
+    /// <summary>
+    /// Runs until the applications have awaited all tasks that have failed so far, or the grace period for that has expired.
+    /// </summary>
     private void AwaitFailedTasks()
     {
         var end = Now;
@@ -598,7 +603,7 @@ internal sealed class ChaosRun : IEventTarget
         };
     }
 
-    /// <summary>The limits of a real server, so that code that works there works here.</summary>
+    /// <summary>Production-sized limits, so that requests that a real server accepts also work in the simulation.</summary>
     private static Limits ChaosLimits { get; } = Scenario.SmallLimits with
     {
         FrameBytes = new Limits().FrameBytes,

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Quorate.Simulation;
 
-/// <summary>The lines that tell a user how far a search or its shrinking has come. They follow real time, and no world sees them.</summary>
+/// <summary>Prints the progress of a seed search or of shrinking. It uses real time, and does not affect the simulation.</summary>
 /// <param name="name">The name of the test.</param>
 internal sealed class ProgressLines(string name)
 {
@@ -11,7 +11,7 @@ internal sealed class ProgressLines(string name)
     private long _printed = Stopwatch.GetTimestamp();
     private bool _isFirst = true;
 
-    /// <summary>Prints a line if the last one is some seconds old. Applications are slow, so their first line comes at once.</summary>
+    /// <summary>Prints at most one line per interval. Applications run slowly, so their first line is printed immediately.</summary>
     public void Report(ChaosRun run, string progress)
     {
         var isDue = (_isFirst && run.HasApplications) || Stopwatch.GetElapsedTime(_printed) >= Interval;
@@ -25,7 +25,7 @@ internal sealed class ProgressLines(string name)
             WriteToTerminal(line);
     }
 
-    /// <summary>Passes a test runner, which keeps the output of a test until its end, or drops it.</summary>
+    /// <summary>Bypasses the test runner, which buffers a test's output until it finishes, or drops it.</summary>
     private static void WriteToTerminal(string line)
     {
         try

@@ -20,7 +20,7 @@ public sealed class Requirement
         return new(name, () => finding() is { } text ? (text, TrueTime.Never) : null);
     }
 
-    /// <summary>The resource that has this requirement; null for one of the user.</summary>
+    /// <summary>The resource that defines this requirement; null for a user-defined requirement.</summary>
     internal ChaosResource? Resource { get; init; }
 
     /// <summary>Returns what is wrong and since when, or null if the requirement holds.</summary>

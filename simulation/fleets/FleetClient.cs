@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A light client of a fleet, which behaves like ZooKeeper's Java client below Dubbo or Curator. A provider registers an ephemeral znode. A
-/// consumer does so too, and reads the whole list of providers after each event. A waiter takes a lock again and again, as Curator does.
+/// A lightweight fleet client that behaves like ZooKeeper's Java client as used by Dubbo or Curator. A provider registers an ephemeral
+/// znode. A consumer does too, and rereads the provider list after each watch event. A waiter repeatedly acquires a Curator-style lock.
 /// </summary>
 /// <remarks>
 /// The client has either one outstanding request or one watch. On a new connection it repeats the request, or sets the watch again.
@@ -34,12 +34,12 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClie
 
     private string Home => HomeOf(Workload);
 
-    /// <summary>The start of a waiter's name. With it the waiter finds its znode after a create whose reply was lost.</summary>
+    /// <summary>The prefix of a waiter's znode name, which lets it find the znode if the create's reply was lost.</summary>
     private string Prefix => $"_c_{Session}-lock-";
 
     /// <summary>The name of a provider or consumer. Dubbo puts a whole URL with its parameters there.</summary>
     /// <remarks>
-    /// A process that replaced the znode of its predecessor could lose its own znode to a late delete by the predecessor.
+    /// The name includes the session id. If a restarted process reused the name, a late delete from the old process could remove its znode.
     /// </remarks>
     private string Url => string.Create(CultureInfo.InvariantCulture, $"host-{Plan.Number}:20880?{Session}").PadRight(UrlLength, '&');
 

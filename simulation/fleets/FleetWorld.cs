@@ -5,10 +5,10 @@ namespace Quorate.Simulation;
 /// <summary>The world of the swarm with fleets of providers, consumers and waiters.</summary>
 internal static class FleetWorld
 {
-    /// <summary>One of this many worlds with fleets is large: it has 1,000 to 10,000 clients, in place of 40 to 160.</summary>
+    /// <summary>One in this many fleet scenarios is large, with 1,000 to 10,000 clients instead of 40 to 160.</summary>
     private const int LargeEvery = 64;
 
-    /// <summary>Returns such a world with the members of a scenario without faults. It has one outage, or the ordinary faults.</summary>
+    /// <summary>Derives a fleet scenario from a fault-free scenario. It has either one outage or the ordinary faults.</summary>
     public static Scenario Draw(Scenario scenario)
     {
         var chance = scenario.Choice("swarm fleets");
@@ -21,7 +21,7 @@ internal static class FleetWorld
             ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 100, 1000)),
             Spread = TimeSpan.FromMilliseconds(Pick(ref chance, 50, 2000)),
         };
-        // Lists cost the product of two counts, so the consumers alone make a world large.
+        // The cost of listing is readers times children, so a large scenario mainly adds consumers.
         var (providers, waiters) = (2 + chance.Below(8), Math.Min(size / 4, 200));
         scenario = scenario with
         {
@@ -32,7 +32,7 @@ internal static class FleetWorld
                 fleet with { Number = 3, Workload = FleetClient.Waiter, Count = waiters },
             ],
             Storm = TimeSpan.FromSeconds(12),
-            // Each new leader measures the silence again. So a term needs the zxids to close all sessions that crashes leave behind.
+            // Each new leader measures session silence anew, so one term needs enough zxids to close all the sessions of crashed clients.
             Limits = scenario.Limits with { ZxidCounter = Math.Max(scenario.Limits.ZxidCounter, 8 * (uint)size) },
         };
         // Nobody serves thousands of clients with a log of 16 entries, or with a snapshot after every third entry.

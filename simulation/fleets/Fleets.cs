@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// znode, each consumer has the true list, the first waiter holds the lock, and the load returns to normal. All other checkers check the
 /// processes as well.
 /// </summary>
-/// <remarks>A session is healthy if a request of it was confirmed, and nothing has disturbed the world since it was sent.</remarks>
+/// <remarks>A session is healthy if one of its requests was confirmed, and no fault has occurred since that request was sent.</remarks>
 internal sealed class Fleets(World world) : Checker
 {
     private readonly Dictionary<SessionId, TrueTime> _confirmed = [];
@@ -55,7 +55,10 @@ internal sealed class Fleets(World world) : Checker
             Report($"At the end {text}.");
     }
 
-    /// <summary>Returns what keeps the fleets from rest: a belief that differs from the committed history, or load. Else null.</summary>
+    /// <summary>
+    /// Describes why the fleets have not converged: a client's view differs from the committed tree, or the load is too high. Returns null
+    /// if they have.
+    /// </summary>
     public string? Unrest()
     {
         var model = world.HistoryCheckers.CommittedHistory.Model;
@@ -67,7 +70,7 @@ internal sealed class Fleets(World world) : Checker
             if (names.Count != fleet.Count())
                 return $"{fleet.Count()} {fleet.Key}s run, but {home} has {names.Count} children";
             var first = fleet.Key == FleetClient.Waiter ? $"{home}/{names.MinBy(FleetClient.NumberOf)}" : null;
-            // ZxidReplay has compared the names when they came. They are still true if they have not changed since.
+            // ZxidReplay checked each child list on arrival, so a consumer's list is correct unless the children have changed since.
             var changed = model.Find(FleetClient.HomeOf(FleetClient.Provider), model.Zxid)?.Pzxid;
             foreach (var client in fleet)
                 if (client.Znode is null || model.Find(client.Znode, model.Zxid)?.Owner != client.Session)
@@ -81,8 +84,8 @@ internal sealed class Fleets(World world) : Checker
     }
 
     /// <summary>
-    /// Compares the last second with normal load: heartbeats, and for each ping its pong, a report and a round of confirmation. Other
-    /// requests justify nothing, since clients that reconnect or read again and again are what keeps an outage going.
+    /// Compares the last second's message count with the normal load: heartbeats, plus a pong, a touch report and a confirmation round per
+    /// ping. Other requests get no allowance, because repeated reconnects and reads are what sustains an outage.
     /// </summary>
     private void InspectLoad()
     {

@@ -1,10 +1,13 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of metastable failures: a load that was carried before a disturbance is carried again, within a bound that follows from the
-/// work to be done (docs/fleets.md#overload). The load is the clients with a <see cref="Promise"/>.
+/// Checks for metastable failures: a load that the cluster sustained before a disturbance must be sustained again, within a time bound
+/// derived from the recovery work (docs/fleets.md#overload). The load consists of the clients with a <see cref="Promise"/>.
 /// </summary>
-/// <remarks>A client is carried if it is connected, and none of its requests is overdue. The warm-up measures the work.</remarks>
+/// <remarks>
+/// A client counts as "carried" if it is connected and has no overdue request. The warm-up measures the CPU time needed to connect all
+/// clients.
+/// </remarks>
 internal sealed class LoadRecovery(World world) : Checker
 {
     /// <summary>The time after which a request is overdue, and the longest back-off of a client.</summary>
@@ -16,9 +19,9 @@ internal sealed class LoadRecovery(World world) : Checker
     private int _changesRead;
     private bool _hasLostConnections;
     private TrueTime _carriedAt = TrueTime.Never;
-    private TimeSpan _work;   // of the busiest member, until all clients were first carried
+    private TimeSpan _work;   // the busiest member's CPU time until all clients were first served
 
-    /// <summary>The share of its time for which the steady load keeps the busiest member at work. Valid after the warm-up.</summary>
+    /// <summary>The busiest member's CPU utilization under the steady load. Valid after the warm-up.</summary>
     public double Utilization { get; private set; }
 
     private History History => world.HistoryCheckers.History;
@@ -26,8 +29,8 @@ internal sealed class LoadRecovery(World world) : Checker
     private TimeSpan Busy => world.Members.Max(static member => member.Processor.Busy);
 
     /// <summary>
-    /// The time from the end of the last fault until the load must be carried. Clients that lost their connections must notice that and
-    /// back off, and members may have to elect a leader. The work of connecting may then take twice as long as the free processor needs.
+    /// The time allowed for recovery after the last fault. Disconnected clients must time out and back off, and members may have to elect a
+    /// leader. Reconnecting may then take twice the time that it needs with the CPU capacity left by the steady load.
     /// </summary>
     private TimeSpan Bound
     {
@@ -94,10 +97,10 @@ internal sealed class LoadRecovery(World world) : Checker
             Report($"The disturbance should have cost no connection, but at {change.At}: {change}.");
     }
 
-    /// <summary>The promise concerns the faults of the scenario, and not the partition of the healed phase.</summary>
+    /// <summary>Returns whether a client must stay connected. The healed phase is exempt, because it injects its own partition.</summary>
     private bool MustStay(ClientPlan plan) => plan.Promise == Promise.Stays && world.Phase != Phase.Healed;
 
-    /// <summary>Returns what shows that the load is not carried, or null.</summary>
+    /// <summary>Describes disconnected clients or an overdue request; null if the whole load is being served.</summary>
     private string? FindUncarried(TrueTime now)
     {
         if (_connected.Count < _load.Count)

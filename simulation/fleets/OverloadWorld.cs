@@ -12,10 +12,10 @@ internal static class OverloadWorld
 
     private static readonly Func<Scenario, Scenario>[] Triggers = [WithStalledDisks, WithBulkWriters, WithReconnects];
 
-    /// <summary>Returns such a world with the seed and the number of members of a scenario.</summary>
+    /// <summary>Draws an overload scenario with the given scenario's seed and member count.</summary>
     public static Scenario Draw(Scenario scenario) => Triggers[scenario.Choice("swarm trigger").Below(Triggers.Length)](Steady(scenario));
 
-    /// <summary>Returns a world without faults, with the settings that ship. Providers ping, and a few clients write.</summary>
+    /// <summary>Returns a fault-free scenario with the default settings. Providers ping, and a few clients write.</summary>
     public static Scenario Steady(Scenario scenario)
     {
         var client = new ClientPlan
@@ -39,12 +39,14 @@ internal static class OverloadWorld
         return Add(steady, Writers, client with { Workload = Writer.Name });
     }
 
-    /// <summary>Returns the same load from more clients on faster processors, where one handshake fits a client's timeout.</summary>
+    /// <summary>
+    /// Spreads the same utilization over more clients on faster CPUs, so that a handshake fits within a client's timeout.
+    /// </summary>
     public static Scenario Enlarged(Scenario steady)
     {
         const int Factor = 4;
         var clients = steady.Clients.Select(static plan => plan with { Promise = Promise.Recovers }).ToArray();
-        // Heartbeats do not grow with the fleet, so further providers take their share.
+        // Heartbeat load does not scale with the fleet, so add extra providers to keep the same utilization.
         var count = steady.Members switch
         {
             1 => 135,
@@ -71,7 +73,7 @@ internal static class OverloadWorld
         return least + scenario.Choice("swarm steady load").Below(most - least);
     }
 
-    /// <summary>Stalls all disks, or one. Meanwhile sessions that the log calls silent ping again.</summary>
+    /// <summary>Stalls one disk or all disks, while sessions that were logged as silent start pinging again.</summary>
     private static Scenario WithStalledDisks(Scenario steady)
     {
         var chance = steady.Choice("swarm stalled disks");
@@ -85,7 +87,7 @@ internal static class OverloadWorld
         return Deployments.WithFaults(Add(steady, 3, latePinger), [$"at {at}ms stall {targets} for {2000 + chance.Below(7500)}ms"]);
     }
 
-    /// <summary>Adds writers whose data take the disks several seconds, and would all fit into the log at once.</summary>
+    /// <summary>Adds bulk writers whose data fits in the in-memory log, but takes the disks several seconds to write.</summary>
     private static Scenario WithBulkWriters(Scenario steady)
     {
         const int DiskBytesPerSecond = 300_000;

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The operator who runs <c>quorate export --stop-writes</c> on a member until it succeeds, and stops the ensemble some time later. An
-/// ensemble that imports the exported snapshot stands for ZooKeeper. The clients and the model go on, so they notice a lost write.
+/// Simulates an operator who runs <c>quorate export --stop-writes</c> on a member until it succeeds, and later stops the cluster. A new
+/// cluster that imports the snapshot stands in for ZooKeeper. The clients and the model keep running, so they detect any lost write.
 /// </summary>
 internal sealed class Export(World world) : IEventTarget
 {

@@ -1,13 +1,13 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A second ensemble with the same server ids and addresses, which runs beside that of the world with a client and checkers of its own.
-/// Faults connect its members, the strangers, to those of the world.
+/// A second cluster with the same server ids and addresses as the main cluster, and with its own client and checkers. Faults connect its
+/// members ("strangers") to the main cluster's members.
 /// </summary>
 internal sealed class OtherEnsemble
 {
     private readonly World _world;
-    private readonly Dictionary<(int Stranger, int Member), int> _faults = [];   // the number of active ones, by nodes
+    private readonly Dictionary<(int Stranger, int Member), int> _faults = [];   // active faults per pair of nodes
 
     public OtherEnsemble(World world)
     {
@@ -29,8 +29,10 @@ internal sealed class OtherEnsemble
 
     public World World { get; }
 
-    /// <summary>Begins or ends a wrong address: a stranger has the link to a member, in place of the member with its id.</summary>
-    /// <remarks>A leader can do the most harm, so the stranger asks to lead its ensemble.</remarks>
+    /// <summary>
+    /// Begins or ends a wrong-address fault: a member is connected to the other cluster's server instead of its peer with that id.
+    /// </summary>
+    /// <remarks>A foreign leader can do the most harm, so the other cluster's leadership is moved to that server.</remarks>
     public void Misdirect(int stranger, int member, bool isOn)
     {
         if (stranger >= World.Members.Length || member >= World.Members.Length)
@@ -40,7 +42,9 @@ internal sealed class OtherEnsemble
             World.Leader?.Ask(OperatorRequest.MoveLeadership, World.Members[stranger].Id.Value);
     }
 
-    /// <summary>Begins or ends a wrong disk: a member is down, and a restarted stranger has all its links.</summary>
+    /// <summary>
+    /// Begins or ends a wrong-disk fault: a member is down, and the other cluster's server with its id takes over its links.
+    /// </summary>
     public void Swap(MemberComputer member, bool isOn)
     {
         if (member.Node >= World.Members.Length)

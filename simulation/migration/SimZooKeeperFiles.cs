@@ -2,12 +2,12 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Simulation;
 
-/// <summary>The files of a ZooKeeper server by name, and the work of the host that reads them for an import.</summary>
+/// <summary>A ZooKeeper server's files by name, with the host's read loops for an import.</summary>
 internal sealed class SimZooKeeperFiles : Dictionary<string, byte[]>
 {
     /// <summary>Reads the files that an import wants.</summary>
     /// <param name="limits">The limits of the member.</param>
-    /// <param name="leftToTail">The number of newest transactions to leave to the tail; null if ZooKeeper has stopped.</param>
+    /// <param name="leftToTail">The number of newest transactions left for log tailing; null if ZooKeeper has stopped.</param>
     public FolderImport Import(Limits limits, int? leftToTail)
     {
         var import = new FolderImport(Keys, Keys, new() { TrustSnapshot = true, Limits = limits, LeftToTail = leftToTail });
@@ -16,7 +16,7 @@ internal sealed class SimZooKeeperFiles : Dictionary<string, byte[]>
         return import;
     }
 
-    /// <summary>Reads what a follower wants in one round.</summary>
+    /// <summary>Performs the reads for one round of tailing ZooKeeper's logs.</summary>
     public void ReadRound(ZooKeeperTail tail, bool hasEnded)
     {
         tail.Begin(new(Keys, Keys), hasEnded);

@@ -1,10 +1,10 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of ensembles that meet. A member follows only a leader that its own ensemble has elected in that term, and the other
-/// ensemble keeps all its properties, too.
+/// Checks that accidentally connected clusters do not mix. A member follows only a leader that its own cluster elected in that term, and
+/// the other cluster's checkers find no violation either.
 /// </summary>
-/// <param name="other">The checkers of the other ensemble, or null if this is the other one.</param>
+/// <param name="other">The second cluster's checkers, or null if this instance checks the second cluster.</param>
 internal sealed class StrangerRule(Checkers? other) : Checker
 {
     private readonly HashSet<(Term Term, ServerId Leader)> _elected = [];

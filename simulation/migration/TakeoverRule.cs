@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of a takeover. The first leader continues after each transaction that a majority of ZooKeeper's servers had logged, with
-/// all their sessions, and in a later term than any epoch that a majority had accepted. If the states of these servers differ, the
-/// members have the same state from the first entry with a membership on. Only then may a member give up its import.
+/// Checks a takeover. The first leader has every transaction that a majority of ZooKeeper's servers logged, and all their sessions. Its
+/// term exceeds every epoch that a majority accepted. If ZooKeeper's servers had diverged, the members must agree from the first membership
+/// entry on. A member may discard its import only in that case.
 /// </summary>
 /// <remarks>It gives these transactions to the model. So the other checkers compare replies and trees with what ZooKeeper had.</remarks>
 internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, TreeAgreement states) : MemberChecker

@@ -3,15 +3,15 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker that corrupts copies of ZooKeeper's files, and imports each copy twice: at once, and as a follower that takes over. A
-/// corrupt record with a whole record behind it must be refused. What a crash leaves behind must be imported with all transactions.
+/// Corrupts copies of ZooKeeper's files, and imports each copy twice: offline, and by tailing the logs as in a takeover. A corrupt record
+/// followed by an intact record must be rejected. Files torn by a crash must be imported with all transactions.
 /// </summary>
-/// <remarks>The world does not notice. A member that refuses its files would only stay down.</remarks>
+/// <remarks>These imports run outside the simulated cluster, where a member that rejected its files would simply stay down.</remarks>
 internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario) : Checker
 {
     private const int TrialsPerServer = 3, LogHeaderBytes = 16;
 
-    /// <summary>What an import has made of the files: a refusal, or the snapshot that it has used and the last transaction.</summary>
+    /// <summary>The result of an import: the reason for rejecting the files, or the snapshot used and the last zxid.</summary>
     private sealed record Result(string? Refusal, string Snapshot = "", Zxid Last = default);
 
     private RandomStream _chance = scenario.Choice("trial imports");
@@ -34,7 +34,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
         var position = _chance.Below(server.Length);
         var isLastOfItsLog = position + 1 == server.Length || server.BeginsLog(position + 1);
         if (isLastOfItsLog)
-            return;   // a crash can leave the same bytes
+            return;   // indistinguishable from a torn tail
         var corrupt = (position, Corrupt(server.RecordAt(position)));
         var early = server.FilesAt(_chance.Below(server.Length + 1), corrupt);
         foreach (var (way, result) in ImportBothWays(early, server.FilesAt(server.Length, corrupt)))
@@ -48,7 +48,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
         }
     }
 
-    /// <summary>Flips a bit, or cuts the record. Then the next record follows at once, or behind a short or long hole.</summary>
+    /// <summary>Flips a bit or truncates the record. A truncated record may be followed by a short or long run of zeros.</summary>
     private byte[] Corrupt(byte[] record) => _chance.Below(4) == 0
         ? Flip(record)
         : [.. record[..(1 + _chance.Below(record.Length - 1))], .. new byte[Swarm.Pick(ref _chance, 0, 512, 100_000)]];

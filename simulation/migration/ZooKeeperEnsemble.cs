@@ -1,6 +1,8 @@
 namespace Quorate.Simulation;
 
-/// <summary>The ZooKeeper that a world begins with: one history, and a server with a part of it beside each voter and observer.</summary>
+/// <summary>
+/// The ZooKeeper cluster to take over from: one transaction history, and a server with a prefix of it on each member's machine.
+/// </summary>
 internal sealed class ZooKeeperEnsemble
 {
     private readonly ZooKeeperPlan _plan;
@@ -14,7 +16,8 @@ internal sealed class ZooKeeperEnsemble
         var (all, majority) = (History.Transactions.Count, scenario.Members / 2 + 1);
         // A leader may have been elected that has logged nothing. Its clients have seen zxids of its epoch.
         LastEpoch = new(History.Transactions[^1].Zxid.Epoch.Value + (uint)Swarm.Pick(ref chance, 0, 0, 1, 3));
-        // An import also applies the transaction after its snapshot. Each majority has that transaction, unless the server is ahead.
+        // An import also applies the transaction after its snapshot, so snapshots must be old enough for every majority to have that
+        // transaction. The server chosen by IsOneAhead is the deliberate exception.
         var latestSnapshot = all - ZooKeeperHistory.Unacknowledged - ZooKeeperServer.FuzzyMax - 1;
         var firstOfMajority = chance.Below(scenario.Members);
         for (var node = 0; node < scenario.Members + scenario.Observers; node++)
@@ -28,7 +31,7 @@ internal sealed class ZooKeeperEnsemble
             byte[] rootData = node < plan.Diverged ? [(byte)node] : [];
             _servers.Add(new(History, length, snapshotAt, epoch.Value, rootData, scenario.Choice($"zookeeper server {node}"))
             {
-                // A server logs again only when a leader has confirmed what it has.
+                // Crash only within the acknowledged prefix: a restarted server logs again only after a leader has confirmed its log.
                 CrashedAt = plan.HasCrashes ? chance.Below(Math.Min(length, all - ZooKeeperHistory.Unacknowledged)) : 0,
             });
         }

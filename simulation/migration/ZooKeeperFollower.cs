@@ -3,8 +3,8 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The work of <c>quorate import --follow</c> on the computer of a member: it imports at each start, passes on what ZooKeeper logs, and
-/// lets the server take over once ZooKeeper has ended (kernel/docs/design/takeover.md).
+/// Simulates <c>quorate import --follow</c> on a member's machine: it imports at each start, forwards ZooKeeper's new transactions, and
+/// tells the server to take over once ZooKeeper has stopped (kernel/docs/design/takeover.md).
 /// </summary>
 internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble ensemble, ZooKeeperServer source) : IEventTarget
 {
@@ -13,7 +13,7 @@ internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble
     private RandomStream _seeds = new(member.World.Seed, $"import {member.Id}");
     private ZooKeeperTail _tail = null!;
 
-    /// <summary>The number of active faults for which the operator has not yet given the command to take over.</summary>
+    /// <summary>The number of active faults that delay the operator's takeover command.</summary>
     public int Delays { get; set; }
 
     private World World => member.World;

@@ -6,7 +6,7 @@ internal sealed record ZooKeeperTransaction(CommittedEntry Entry, byte[] Bytes)
     public Zxid Zxid => Entry.Zxid;
 }
 
-/// <summary>The transactions of a simulated ZooKeeper. The model carries them out, so they share no mistake with the kernel.</summary>
+/// <summary>A simulated ZooKeeper's transactions. The reference model executes them, so they cannot inherit a kernel bug.</summary>
 internal sealed class ZooKeeperHistory
 {
     /// <summary>The number of newest transactions that only some servers have logged.</summary>
@@ -119,13 +119,13 @@ internal sealed class ZooKeeperHistory
     }
 
     /// <summary>
-    /// Writes the paths that ZooKeeper has logged with the end of a session since 3.6. Without them, a snapshot that is written meanwhile
-    /// can leave a parent with a wrong pzxid for good, in ZooKeeper too (ZOOKEEPER-3145).
+    /// Writes the ephemeral paths that ZooKeeper 3.6 and later include in a closeSession transaction. Without them, a concurrent fuzzy
+    /// snapshot can leave a parent with a permanently wrong pzxid, even in ZooKeeper (ZOOKEEPER-3145).
     /// </summary>
     private static void WriteEphemerals(JuteWriter record, string[] paths)
     {
         if (paths.Length == 0)
-            return;   // the record of earlier versions
+            return;   // use the pre-3.6 format, which has no list
         record.Int(paths.Length);
         foreach (var path in paths)
             record.Buffer(Encoding.UTF8.GetBytes(path));

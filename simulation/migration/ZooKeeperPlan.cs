@@ -14,16 +14,16 @@ internal sealed record ZooKeeperPlan
     /// <summary>The number of later epochs.</summary>
     public int Elections { get; init; }
 
-    /// <summary>The most acknowledged transactions that a server outside of a majority lacks.</summary>
+    /// <summary>The maximum number of acknowledged transactions that a lagging minority server is missing.</summary>
     public int Lag { get; init; }
 
     /// <summary>The number of ephemerals whose session ZooKeeper does not know. Bugs of ZooKeeper leave such znodes behind.</summary>
     public int Orphans { get; init; }
 
-    /// <summary>The number of servers, from the first on, whose states differ from all others. Bugs of ZooKeeper cause that, too.</summary>
+    /// <summary>The number of servers, lowest ids first, whose state has diverged from all others, as ZooKeeper bugs can cause.</summary>
     public int Diverged { get; init; }
 
-    /// <summary>Whether the last voter has a snapshot with all transactions, also with those that a majority lacks.</summary>
+    /// <summary>Whether the last voter's snapshot contains all transactions, even those that a majority lacks.</summary>
     public bool IsOneAhead { get; init; }
 
     /// <summary>Whether the servers have crashed once while they wrote a record, and have continued with a new log.</summary>
@@ -32,6 +32,6 @@ internal sealed record ZooKeeperPlan
     /// <summary>Whether the members may begin with states that differ.</summary>
     public bool HasDifferences => Diverged > 0 || IsOneAhead;
 
-    /// <summary>Whether the plan has room for its elections and orphans, and for transactions that are not acknowledged.</summary>
+    /// <summary>Whether the values are in range, with enough transactions for the elections, orphans and unacknowledged tail.</summary>
     public bool IsValid => Epoch is >= 1 and <= 1 << 20 && Transactions <= 100_000 && Transactions >= 8L + Elections + Orphans;
 }

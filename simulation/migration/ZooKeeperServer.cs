@@ -2,8 +2,8 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Simulation;
 
-/// <summary>The files of a ZooKeeper server: an empty snapshot, mostly a later one, and logs with a prefix of the history.</summary>
-/// <remarks>The newest log ends with a part of the next record, and so does a log that a crash has ended.</remarks>
+/// <summary>A ZooKeeper server's files: an empty snapshot, usually a later snapshot, and logs with a prefix of the history.</summary>
+/// <remarks>The newest log, and any log interrupted by a crash, ends with a torn record.</remarks>
 internal sealed class ZooKeeperServer
 {
     /// <summary>The most transactions that are applied while a snapshot is written.</summary>
@@ -33,7 +33,7 @@ internal sealed class ZooKeeperServer
 
     public uint AcceptedEpoch { get; }
 
-    /// <summary>The data of the root in its snapshots. They are empty unless the server has diverged.</summary>
+    /// <summary>The root znode's data in this server's snapshots. It is empty unless the server has diverged.</summary>
     public byte[] RootData { get; }
 
     /// <summary>Returns the files at the time when the ensemble has logged a number of transactions.</summary>

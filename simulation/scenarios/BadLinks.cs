@@ -29,7 +29,9 @@ internal static class BadLinks
         };
     }
 
-    /// <summary>In two of three scenarios, makes the first handovers of a sick leader fail. It must carry on, and try again.</summary>
+    /// <summary>
+    /// In two of three scenarios, makes the first transfers from a leader with bad links fail. It must keep leading and retry.
+    /// </summary>
     /// <remarks>The loss ends early enough for another attempt within the time that <see cref="LinkRule"/> allows.</remarks>
     private static Scenario WithFailingHandovers(Scenario scenario)
     {

@@ -5,7 +5,7 @@ namespace Quorate.Simulation;
 /// <summary>The part of the swarm that draws where and how an ensemble is operated: processors, zones, releases and backups.</summary>
 internal static class Deployments
 {
-    /// <summary>Varies a scenario that has its faults.</summary>
+    /// <summary>Adds deployment variations to a scenario whose faults have already been drawn.</summary>
     public static Scenario Vary(Scenario scenario) =>
         HungDisks.Vary(WithUpgrade(WithTimeForHandshakes(WithZones(WithSlowProcessors(scenario)))));
 
@@ -20,7 +20,10 @@ internal static class Deployments
         expect elections 1..1
         """);
 
-    /// <summary>Returns a world with a client that reaches only the far member. The near members are busy without waiting for it.</summary>
+    /// <summary>
+    /// Returns a scenario in which a writer reaches only the distant member, while the two nearby members form a busy quorum without that
+    /// member.
+    /// </summary>
     public static Scenario FarZone(Scenario plain) => ScenarioText.Parse($"""
         seed {plain.Seed}
         limits inflightFrames=4
@@ -35,7 +38,9 @@ internal static class Deployments
         expect setData 12
         """);
 
-    /// <summary>Adds a restore or an import among the ordinary faults, or two of them among few elections, as they assume.</summary>
+    /// <summary>
+    /// Adds one restore or import amid the ordinary faults, or two in a quieter run, because they assume few intervening elections.
+    /// </summary>
     public static Scenario WithCutovers(Scenario scenario)
     {
         var chance = scenario.Choice("swarm cutovers");
@@ -61,7 +66,9 @@ internal static class Deployments
             $"at {at + chance.Below(1500)}ms {Pick(ref chance, "restore", "restore", "import")} {1 + chance.Below(scenario.Members)}";
     }
 
-    /// <summary>Slows the members down until a batch for each of them takes a good part of a heartbeat interval.</summary>
+    /// <summary>
+    /// Sometimes slows the members' CPUs until one batch per server adds up to a sizable fraction of a heartbeat interval.
+    /// </summary>
     private static Scenario WithSlowProcessors(Scenario scenario)
     {
         var chance = scenario.Choice("swarm processors");
@@ -121,7 +128,10 @@ internal static class Deployments
         };
     }
 
-    /// <summary>Begins with the previous release. An operator tries to commit, while members are upgraded, rolled back and crash.</summary>
+    /// <summary>
+    /// Adds a rolling upgrade from the previous release. An operator keeps trying to commit the upgrade while members are upgraded, rolled
+    /// back and crashed.
+    /// </summary>
     private static Scenario WithUpgrade(Scenario scenario)
     {
         var chance = scenario.Choice("swarm upgrade");

@@ -2,12 +2,12 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The world of the swarm in which callers call the instances of a service, while either of them lose the ensemble.</summary>
+/// <summary>The swarm world for service discovery, in which callers and instances lose their connections to the cluster.</summary>
 internal static class DiscoveryWorld
 {
     private const int StormSeconds = 16;
 
-    /// <summary>Returns such a world with the members of a scenario without faults. Half of them also have the ordinary faults.</summary>
+    /// <summary>Derives a discovery scenario from a fault-free scenario. Half of the seeds also get the ordinary faults.</summary>
     public static Scenario Draw(Scenario scenario)
     {
         var chance = scenario.Choice("swarm discovery");
@@ -37,7 +37,7 @@ internal static class DiscoveryWorld
         }
         if (instances > 1 && chance.Below(2) == 0)
         {
-            // One instance loses the ensemble. As its session ends, a caller can reach no other.
+            // Cut one instance off from the cluster. Around its session's expiry, cut a caller off from all other instances.
             var (at, session) = (chance.Below(3000), (int)clients[0].SessionTimeout.TotalMilliseconds);
             var others = string.Join(',', Enumerable.Range(2, instances - 1).Select(static number => $"c{number}"));
             Add(at, $"cut c1 | {members}", session + 9000);

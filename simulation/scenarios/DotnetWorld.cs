@@ -6,7 +6,7 @@ namespace Quorate.Simulation;
 /// <summary>The ordinary world, with programs that use the .NET client and its recipes in place of most of its clients.</summary>
 internal static class DotnetWorld
 {
-    /// <summary>A limit of outstanding requests that the tasks of a program reach together.</summary>
+    /// <summary>A limit on outstanding requests that is low enough for a program's concurrent tasks to hit.</summary>
     private const int FewRequests = 4;
 
     /// <summary>The tasks that work on the same znodes, and the percentage of seeds that have them.</summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>Events that are counted in a run, beside faults and answered requests.</summary>
+/// <summary>Events that are counted in a run, in addition to faults and answered requests.</summary>
 internal enum RunEvent
 {
     /// <summary>Terms with a leader.</summary>

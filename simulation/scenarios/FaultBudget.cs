@@ -2,8 +2,8 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The limit on the faults of a seed. Without one, the kinds of faults add up to a storm in which little else happens.</summary>
-/// <param name="Patterns">The most patterns of all common kinds together. Rare patterns and failpoints do not count.</param>
+/// <summary>Limits a seed's faults. Without a budget, faults are so dense that the cluster gets little work done.</summary>
+/// <param name="Patterns">The maximum total number of common fault patterns. Rare patterns and failpoints do not count.</param>
 /// <param name="LullAt">The time that divides the faults into those before and those after a lull, or null for no lull.</param>
 internal sealed record FaultBudget(int Patterns, TimeSpan? LullAt = null)
 {
@@ -49,8 +49,8 @@ internal sealed record FaultBudget(int Patterns, TimeSpan? LullAt = null)
     }
 
     /// <summary>
-    /// Draws the length of the lull. In a long one a starved client is reported even if the election timeout was raised to its maximum.
-    /// A short one costs less, and suffices for an election and some work.
+    /// Draws the length of the lull. A long lull lets the checkers detect a starved client even at the maximum election timeout. A short
+    /// lull is cheaper, and suffices for an election and some work.
     /// </summary>
     private static TimeSpan LullOf(Scenario scenario) => scenario.Choice("swarm lull").Below(3) == 0
         ? 2 * scenario.Settings.ElectionTimeoutMax + TimeSpan.FromSeconds(4)

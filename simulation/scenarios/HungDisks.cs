@@ -53,7 +53,7 @@ internal static class HungDisks
         };
     }
 
-    /// <summary>Lets the other members hang too: in a snapshot of their own, or with an idle disk, of which they know nothing.</summary>
+    /// <summary>Hangs the other members' disks too: either during a snapshot, or while idle, so that they are unaware of it.</summary>
     private static Scenario WithFollowersHung(Scenario scenario, ref RandomStream chance)
     {
         var faults = chance.Below(2) == 0 ? Hang("others", "snapshot") : ["at 4s hang others for 5.5s superblock"];

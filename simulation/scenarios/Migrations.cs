@@ -36,7 +36,7 @@ internal static class Migrations
         if (scenario.ChangesMembers)   // the operator waits for the end of the takeover
             scenario = scenario with { Faults = [.. scenario.Faults.Select(fault => fault with { At = fault.At + LongerStorm })] };
         var zooKeeper = DrawZooKeeper(ref chance) with { End = TimeSpan.FromMilliseconds(end) };
-        if (zooKeeper.HasDifferences)   // members that give up their imports need the others, as corrupt members do
+        if (zooKeeper.HasDifferences)   // a member that discards its import needs the others for repair
             scenario = Without(scenario, static fault => fault.IsCorruption) with { Core = [], Others = OthersState.Well };
         return Deployments.WithFaults(scenario, faults) with
         {
@@ -59,7 +59,10 @@ internal static class Migrations
         HasCrashes = chance.Below(3) == 0,
     };
 
-    /// <summary>Adds wrong addresses and wrong disks. Mostly both ensembles have taken over. Either may have the higher term.</summary>
+    /// <summary>
+    /// Connects two clusters through wrong addresses and swapped disks. Usually both began with a takeover from ZooKeeper. Either may have
+    /// the higher term.
+    /// </summary>
     private static Scenario WithStrangers(Scenario scenario)
     {
         var chance = scenario.Choice("swarm strangers");
@@ -78,7 +81,7 @@ internal static class Migrations
             var (at, lasts) = (Deployments.During(scenario, ref chance), 500 + chance.Below(5000));
             var what = Pick(ref chance, $"swap {stranger}", $"stranger {stranger} -> {member}", $"stranger {stranger} -> others");
             faults.Add($"at {at}ms {what} for {lasts}ms");
-            if (chance.Below(2) == 0)   // a member without a leader listens to anybody
+            if (chance.Below(2) == 0)   // a leaderless member is the most likely to follow a foreign leader
                 faults.Add($"at {at + chance.Below(lasts)}ms kill leader for {1 + chance.Below(2000)}ms");
         }
         return Deployments.WithFaults(scenario, faults);
@@ -89,7 +92,7 @@ internal static class Migrations
     {
         var chance = scenario.Choice("swarm export");
         var rollbackWindowEnd = new WallTime(Pick(ref chance, 0, long.MaxValue));
-        // The command needs its member, and the new ensemble needs all members and a clock that is right.
+        // The export needs its member to stay available, and the new cluster needs all members and correct clocks.
         scenario = Without(scenario, static fault => fault.IsCorruption || fault.Kind is FaultKind.Jump or FaultKind.Reconfig);
         var export = $"at {Deployments.During(scenario, ref chance)}ms export {1 + chance.Below(scenario.Members)}";
         return Deployments.WithFaults(scenario, [$"{export} for {1 + chance.Below(Pick(ref chance, 200, 5000))}ms"]) with

@@ -35,10 +35,10 @@ internal sealed record Scenario
 
     public Limits Limits { get; init; } = SmallLimits;
 
-    /// <summary>The settings of a member from its first restart on, as in a rolling change; null if they stay.</summary>
+    /// <summary>The settings that a member uses after its first restart, as in a rolling config change; null if unchanged.</summary>
     public Settings? NextSettings { get; init; }
 
-    /// <summary>The limits of a member from its first restart on; null if they stay.</summary>
+    /// <summary>The limits that a member uses after its first restart; null if unchanged.</summary>
     public Limits? NextLimits { get; init; }
 
     /// <summary>The maximum drift of the clocks, in parts per million.</summary>
@@ -47,10 +47,10 @@ internal sealed record Scenario
     /// <summary>The maximum drift that contenders assume, in parts per million.</summary>
     public int AssumedDrift { get; init; } = 1000;
 
-    /// <summary>The number of the first sequential znode in each container. With a high number, the counters of queues end soon.</summary>
+    /// <summary>The first sequence number in each container. A high value makes lock queues exhaust their counters early.</summary>
     public int FirstSequenceNumber { get; init; }
 
-    /// <summary>The average delay of a process after its own deadlines.</summary>
+    /// <summary>The average delay with which a process's timers fire.</summary>
     public TimeSpan TimerLateness { get; init; } = TimeSpan.FromMicroseconds(100);
 
     /// <summary>The time that a process needs for an empty batch. This and the next three come from bench/docs/simulator.md.</summary>
@@ -65,10 +65,10 @@ internal sealed record Scenario
     /// <summary>The additional time for 1,000 bytes of counted work (kernel/docs/design/limits.md#work).</summary>
     public TimeSpan WorkTime { get; init; } = TimeSpan.FromTicks(2);
 
-    /// <summary>The time to accept a client's connection and to close it. Each attempt costs that, also one that is abandoned.</summary>
+    /// <summary>The time to accept and close a client socket. Every connection attempt costs this, even an abandoned one.</summary>
     public TimeSpan AcceptTime { get; init; } = TimeSpan.FromMicroseconds(15);
 
-    /// <summary>The time to open a connection that the gate admits. Its session and requests cost their batches.</summary>
+    /// <summary>The time to set up an admitted connection. Its session and requests are charged separately, per batch.</summary>
     public TimeSpan ConnectionTime { get; init; } = TimeSpan.FromMicroseconds(30);
 
     /// <summary>The additional time for a handshake of mutual TLS, in two steps with a round trip between them.</summary>
@@ -80,7 +80,7 @@ internal sealed record Scenario
     /// <summary>Whether members report requests for an audit log.</summary>
     public bool HasAuditLog { get; init; } = true;
 
-    /// <summary>The factor by which the processors of members need longer than these times.</summary>
+    /// <summary>The factor by which the CPU times above are multiplied for members.</summary>
     public int Slowdown { get; init; } = 1;
 
     /// <summary>The maximum number of inputs in a batch.</summary>
@@ -102,12 +102,12 @@ internal sealed record Scenario
     /// <summary>The ZooKeeper that the voters and observers take over; null if they begin with empty disks.</summary>
     public ZooKeeperPlan? ZooKeeper { get; init; }
 
-    /// <summary>The same for the other ensemble, which exists if a fault needs it.</summary>
+    /// <summary>The ZooKeeper that the second cluster takes over. That cluster exists only if a fault needs it.</summary>
     public ZooKeeperPlan? OtherZooKeeper { get; init; }
 
     public IReadOnlyList<ClientPlan> Clients { get; init; } = [];
 
-    /// <summary>The clients, then the further processes of fleets. Process i of client n has the number n + i × clients.</summary>
+    /// <summary>The clients, followed by the fleets' additional processes. Process i of client n has the number n + i × clients.</summary>
     public IEnumerable<ClientPlan> Processes => Clients.Concat(Clients.SelectMany(fleet =>
         Enumerable.Range(1, fleet.Count - 1).Select(i => fleet with { Number = fleet.Number + i * Clients.Count })));
 
@@ -125,7 +125,7 @@ internal sealed record Scenario
     /// <summary>The duration of the phase with faults.</summary>
     public TimeSpan Storm { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time that the core has to come to rest at the end.</summary>
+    /// <summary>The time that the healthy majority gets to converge after the storm.</summary>
     public TimeSpan Calm { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether the calm phase lasts until raised election timeouts must have come down.</summary>
@@ -278,8 +278,8 @@ internal sealed record Scenario
     }
 
     /// <summary>
-    /// The format version of the newest release. Members run the release that ships, unless the scenario has an upgrade. The release that
-    /// ships is then the previous one.
+    /// The newest release's format version. In an upgrade scenario this is a test-only future version, and the real release plays the
+    /// previous one.
     /// </summary>
     public uint NewestFormat => Has(FaultKind.Downgrade) ? FormatVersion.ForTests : FormatVersion.Newest;
 
@@ -385,7 +385,7 @@ internal sealed record ClientPlan
     /// <summary>The identity that hosts verify, as in x509:CN=bob; empty for none.</summary>
     public string Identity { get; init; } = "";
 
-    /// <summary>The requests of the workload script.</summary>
+    /// <summary>The requests that the "script" workload sends.</summary>
     public IReadOnlyList<ScriptedRequest> Script { get; init; } = [];
 
     /// <summary>The number of processes. Several are a fleet: they share their links, and a fault hits them all.</summary>
@@ -409,7 +409,7 @@ internal sealed record ClientPlan
     /// </summary>
     public int NameCount { get; init; } = 3;
 
-    /// <summary>The number of unanswered requests at which the real client of a recipe refuses further ones.</summary>
+    /// <summary>The client-side limit on outstanding requests, for workloads that run recipes.</summary>
     public int MaxOutstandingRequests { get; init; } = 10_000;
 
     /// <summary>The mean time between a reply and the next request.</summary>
@@ -417,10 +417,10 @@ internal sealed record ClientPlan
 
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(8);
 
-    /// <summary>The tasks of the workload dotnet, which share its session.</summary>
+    /// <summary>The tasks of the "dotnet" workload. They share one session.</summary>
     public IReadOnlyList<DotnetTaskKind> Tasks { get; init; } = [];
 
-    /// <summary>The request timeout of the workload dotnet.</summary>
+    /// <summary>The request timeout of the "dotnet" workload.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether a contender also writes to the tree while it holds a lock, with guarded writes.</summary>
@@ -439,10 +439,10 @@ internal sealed record ClientPlan
     public Promise Promise { get; init; }
 }
 
-/// <summary>What a client of the steady load can expect of a disturbance.</summary>
+/// <summary>The service that a client of the steady load is guaranteed during and after a disturbance.</summary>
 internal enum Promise
 {
-    /// <summary>Nothing: the client is no part of the steady load.</summary>
+    /// <summary>No guarantee: the client is not part of the steady load.</summary>
     None,
     /// <summary>It is served again in time.</summary>
     Recovers,

@@ -29,7 +29,9 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Cuts off the leader of two before it appends its own removal. Only that member can be elected afterwards.</summary>
+    /// <summary>
+    /// Partitions a two-member cluster just before the leader appends its own removal. Only that member is electable afterwards.
+    /// </summary>
     public static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario) with
     {
         Members = 2,
@@ -40,8 +42,8 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>
-    /// Leaves a follower as the only voter, and loses its responses, so that the change is not committed. It is too far behind in applying
-    /// to elect itself. Another member asks for its vote, before or after a restart in which it takes the change for committed.
+    /// Reconfigures a follower to be the only voter, and drops its responses so that the change is not committed. Its apply lag keeps it
+    /// from electing itself. Another member requests its vote, before or after a restart that makes it treat the change as committed.
     /// </summary>
     public static Scenario WithOnlyVoterAndRival(Scenario scenario)
     {
@@ -62,7 +64,9 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Lets a single server grow. During or after the change it is cut off with an entry of its own, and restarts.</summary>
+    /// <summary>
+    /// Grows a single server to three. During or after the change, it is partitioned with an unreplicated entry, and restarts.
+    /// </summary>
     public static Scenario WithGrowth(Scenario scenario)
     {
         var chance = scenario.Choice("swarm growth");
@@ -106,7 +110,7 @@ internal static partial class SpecialWorlds
         ]);
     }
 
-    /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
+    /// <summary>Drops a leader's appends but not its heartbeats, for long enough that it must be replaced (S-25).</summary>
     public static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with
     {
         Storm = TimeSpan.FromSeconds(8),

@@ -7,7 +7,7 @@ namespace Quorate.Simulation;
 // The worlds for clients that know only ZooKeeper.
 internal static partial class SpecialWorlds
 {
-    /// <summary>Lets Java clients poll at a follower that the leader does not hear. They must be sent away in time.</summary>
+    /// <summary>Has Java clients poll a follower whose touch reports go unconfirmed. The follower must disconnect them in time.</summary>
     public static Scenario WithUnheardFollower(Scenario scenario)
     {
         var chance = scenario.Choice("swarm unheard follower");
@@ -34,7 +34,9 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Freezes throttled clients where sessions may last for hours. Their own short timeouts must decide.</summary>
+    /// <summary>
+    /// Pauses throttled clients while the maximum session timeout is hours long. Expiry must follow their own short timeouts.
+    /// </summary>
     public static Scenario WithFrozenClients(Scenario scenario)
     {
         var chance = scenario.Choice("swarm frozen clients");

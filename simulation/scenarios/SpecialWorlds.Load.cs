@@ -8,13 +8,13 @@ namespace Quorate.Simulation;
 internal static partial class SpecialWorlds
 {
     /// <summary>
-    /// Returns a world with the limits that ship, and with more outstanding writes than the log holds. Leadership changes while it is full.
+    /// Returns a scenario with the default limits and more outstanding writes than the log holds. The leader changes while the log is full.
     /// </summary>
     public static Scenario WithShippedLimits(Scenario scenario)
     {
         const int Flooders = 72;
         var chance = scenario.Choice("swarm flood");
-        // The window is as wide as after a time with fast disks.
+        // Start with a wide write window, as after a period of fast flushes.
         var limits = new Limits { Connections = Scenario.SmallLimits.Connections, WriteWindowFloor = 4 << 20 };
         var flooder = new ClientPlan
         {
@@ -73,7 +73,9 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Ends terms while all queues are full, so often that former leaders lead again. No client may be left waiting.</summary>
+    /// <summary>
+    /// Changes leaders while all queues are full, often enough that earlier leaders are reelected. No client may be left waiting.
+    /// </summary>
     public static Scenario WithOverload(Scenario scenario)
     {
         var chance = scenario.Choice("swarm overload");
@@ -113,7 +115,7 @@ internal static partial class SpecialWorlds
         return scenario with { Faults = [Parse($"at 3s pause {string.Join(',', slow)} for 2800ms")] };
     }
 
-    /// <summary>Caches even short replies, and lets new znodes take the slots of those that were read, among the ordinary faults.</summary>
+    /// <summary>Caches even short replies, and has new znodes reuse the tree slots of cached znodes, amid the ordinary faults.</summary>
     public static Scenario WithReusedSlots(Scenario scenario)
     {
         scenario = scenario with
@@ -134,7 +136,8 @@ internal static partial class SpecialWorlds
     }, "syncers", 4);
 
     /// <summary>
-    /// Loses forwarded proposals and their copies, while later ones arrive. With few clients, no later loss hides an earlier loss.
+    /// Drops forwarded proposals and their retries, while later proposals arrive. There are few clients, so that one loss does not mask
+    /// another.
     /// </summary>
     public static Scenario WithLostForwards(Scenario scenario) => scenario with
     {

@@ -35,7 +35,9 @@ internal static partial class SpecialWorlds
     }, SlowReaderClient.Name, 1), Intruder.Name, 1);
 
     /// <summary>Pauses all contenders beyond their session timeout, often while a lock is on its way to one of them (S-44).</summary>
-    /// <remarks>They all queue up again simultaneously. In half of these worlds they then get the same, last sequence number.</remarks>
+    /// <remarks>
+    /// They all rejoin the queue simultaneously. In half of the seeds the counter is exhausted, so all get the same sequence number.
+    /// </remarks>
     public static Scenario WithPausedContenders(Scenario scenario)
     {
         var chance = scenario.Choice("swarm paused contenders");
@@ -51,7 +53,9 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Lets bursts of requests queue up in punctual members. A session whose ping waits behind them must not expire.</summary>
+    /// <summary>
+    /// Queues bursts of requests at members whose timers are on time. A session whose ping is queued behind them must not expire.
+    /// </summary>
     public static Scenario WithQueuedInputs(Scenario scenario) => WithClients(scenario with
     {
         Storm = TimeSpan.FromSeconds(12),
@@ -76,7 +80,9 @@ internal static partial class SpecialWorlds
         }, LatePinger.Name, 12 * scenario.Members);
     }
 
-    /// <summary>Makes a follower forward writes again that are in the log. The copies arrive when their sessions are silent.</summary>
+    /// <summary>
+    /// Makes a follower resend forwarded writes that are already in the log. The duplicates arrive after their sessions have gone silent.
+    /// </summary>
     public static Scenario WithLateCopies(Scenario scenario) => WithClients(scenario with
     {
         Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
@@ -85,7 +91,7 @@ internal static partial class SpecialWorlds
             Parse("at 3.1s pause clients for 1.6s")],
     }, Writer.Name, 6);
 
-    /// <summary>Lets TTL children expire while leaders fail. A slow disk leaves time for writes before their parents follow.</summary>
+    /// <summary>Expires TTL children while leaders fail. A slow disk lets writes race with the deletion of the parent containers.</summary>
     public static Scenario WithTtlNodes(Scenario scenario) => WithClients(scenario with
     {
         Settings = new() { ContainerCheckInterval = TimeSpan.FromMilliseconds(50), SnapshotEveryEntries = 20 },
@@ -93,7 +99,9 @@ internal static partial class SpecialWorlds
         Faults = [Parse("at 2.5s crash leader for 100ms"), Parse("at 4s kill leader for 100ms")],
     }, TtlNodeOwner.Name, 2);
 
-    /// <summary>Lets silent sessions send syncs, while the leader often has no room for the entry that ends a silence.</summary>
+    /// <summary>
+    /// Has silent sessions send syncs, while the leader's log is often too full for the entry that marks them active again.
+    /// </summary>
     public static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
     {
         Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },

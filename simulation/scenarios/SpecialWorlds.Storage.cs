@@ -15,8 +15,8 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>
-    /// Resets a disk to a copy from before its last start, when the other members have restarted and cannot refuse it. They have all
-    /// writes, and their restarts in turn send clients to the member before and after.
+    /// Reverts a disk to a copy from before its last start, after the other members have restarted and can no longer detect that. They have
+    /// all writes. Rolling restarts move clients to the member both before and after the revert.
     /// </summary>
     public static Scenario WithAcceptedCopy(Scenario scenario) => WithClients(scenario with
     {
@@ -112,7 +112,9 @@ internal static partial class SpecialWorlds
             $"at 7.02s cut 1 | others for {Pick(ref chance, "10ms", "1s")}", "at 7.5s kill 1 for 100ms");
     }
 
-    /// <summary>Starts a member so often that only a snapshot keeps the number of its segments bounded. No other snapshot is due.</summary>
+    /// <summary>
+    /// Restarts a member so often that it must take a snapshot to bound its segment count. Nothing else triggers a snapshot.
+    /// </summary>
     public static Scenario WithManyStarts(Scenario scenario) => scenario with
     {
         Members = 1,
@@ -133,7 +135,9 @@ internal static partial class SpecialWorlds
         Faults = [.. faults.Append("at 2.5s reconfig 1 only").Select(Parse).OrderBy(static fault => fault.At)],
     };
 
-    /// <summary>Corrupts a cut-off leader with entries that no other member has. A later term without them repairs it.</summary>
+    /// <summary>
+    /// Corrupts a partitioned leader that has unreplicated entries. A later leader that lacks those entries must repair it.
+    /// </summary>
     public static Scenario WithCorruptionOfFormerLeader(Scenario scenario) => WithClients(scenario with
     {
         Core = [],

@@ -3,7 +3,7 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds for watch events that meet broken connections and snapshots.
+// The worlds that test watch events across broken connections and snapshot installs.
 internal static partial class SpecialWorlds
 {
     /// <summary>Breaks connections after half of all watch events. A client then often has only some of the events of a write.</summary>

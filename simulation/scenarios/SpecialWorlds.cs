@@ -9,8 +9,8 @@ internal static partial class SpecialWorlds
         [.. Enumerable.Range(1, count).Select(number => Endless(number, workload, thinkTime, TimeSpan.FromSeconds(8)))];
 
     /// <summary>
-    /// Adds a few ordinary faults to a quarter of the scenarios. What a world expects of its own faults does not follow then, so only the
-    /// general properties are checked.
+    /// Adds a few ordinary faults to a quarter of the scenarios. The world's own expectations may then no longer hold, so only the general
+    /// properties are checked.
     /// </summary>
     public static Scenario WithOrdinaryFaults(Scenario scenario)
     {

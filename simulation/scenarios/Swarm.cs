@@ -5,8 +5,8 @@ namespace Quorate.Simulation;
 /// kind also occurs without others that might hide its effect.
 /// </summary>
 /// <remarks>
-/// Each choice uses a random stream of its own name, so a choice that is added later does not change the others. None may use a remainder
-/// of the seed: remainders exclude each other, and a shard has only some of them.
+/// Each choice uses its own named random stream, so adding a choice does not change the others. No choice may use the seed modulo a number:
+/// such choices can exclude each other, and a campaign shard sees only some residues.
 /// </remarks>
 internal static class Swarm
 {
@@ -18,7 +18,7 @@ internal static class Swarm
     /// <summary>Returns whether a campaign runs a seed twice, to check that both runs have the same digest. One seed in 16 does.</summary>
     public static bool RunsTwice(ulong seed) => new RandomStream(seed, "second run").Below(16) == 0;
 
-    /// <summary>Returns a scenario of the ordinary world: a dense storm, or one within a budget that has a lull and more data.</summary>
+    /// <summary>Returns an ordinary scenario: either a dense storm, or a storm with a fault budget, a lull and more data.</summary>
     public static Scenario DrawOrdinaryWorld(Scenario plain)
     {
         var budget = FaultBudget.Draw(plain);

@@ -3,8 +3,8 @@ using static Quorate.Simulation.Swarm;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The part of the swarm that varies what clients ask, and the settings and limits that decide the replies. It replaces workloads and adds
-/// no clients. So the faults stay valid, and a seed costs no more.
+/// The part of the swarm that varies client requests, and the settings and limits that affect the replies. It replaces workloads instead of
+/// adding clients, so fault targets stay valid and a seed takes no longer to run.
 /// </summary>
 internal static class SwarmClients
 {
@@ -43,11 +43,12 @@ internal static class SwarmClients
         Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "extremes" ? plan with { Workload = "bulk" } : plan)],
     };
 
-    /// <summary>Lets both the service and their own clients refuse requests of contenders.</summary>
+    /// <summary>Makes contenders' requests fail, both at the server and at the client's limit on outstanding requests.</summary>
     private static Scenario WithObstructedQueues(Scenario scenario)
     {
         var chance = scenario.Choice("swarm obstructions");
-        // Refused contenders try again at once. With a short zxid counter, no leader would stay until the obstructor's session expires.
+        // Rejected contenders retry immediately. They would exhaust a small zxid counter, and so end each term before the obstructor's
+        // session could expire.
         var limits = scenario.Limits with { ZxidCounter = uint.MaxValue };
         return scenario with { Limits = limits, Clients = [.. scenario.Clients.Select(Obstructed)] };
 
@@ -89,8 +90,8 @@ internal static class SwarmClients
             },
         };
 
-        // The model does not know the size of the member list, which is empty on a single server.
-        // And a lock or a registration cannot finish in a tree whose reserve is smaller than a znode.
+        // Use a small state limit only on a single server, where the member list is empty, because the model does not know that list's
+        // size. All clients must also tolerate rejections: locks and registrations cannot finish if the reserve is smaller than a znode.
         long IfTreeMayFill(long stateBytes) =>
             scenario.Servers == 1 && scenario.Clients.All(ToleratesRefusals) ? stateBytes : limits.StateBytes;
     }
@@ -121,7 +122,7 @@ internal static class SwarmClients
             Limits = limits with
             {
                 Znodes = Sometimes(16 + chance.Below(16), limits.Znodes),
-                // The model does not know the size of the member list, which is empty on a single server.
+                // Limit the data size only on a single server, where the member list is empty. The model does not know the list's size.
                 DataBytes = scenario.Servers == 1 ? 300 + chance.Below(3000) : limits.DataBytes,
                 EphemeralsPerSession = Sometimes(1 + chance.Below(3), limits.EphemeralsPerSession),
                 MultiOperations = Sometimes(3, limits.MultiOperations),

@@ -2,16 +2,20 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The part of the swarm that gives the cluster data to keep. Random requests conflict so often that most writes fail.</summary>
+/// <summary>
+/// The part of the swarm that adds writers to build up data, because random requests conflict so often that most writes fail.
+/// </summary>
 internal static class SwarmData
 {
     /// <summary>The number of requests that the steady writer sends in a storm without faults.</summary>
     private const int SteadyRequests = 160;
 
-    /// <summary>The size of a large tree. When most of it is deleted, more is free than a member keeps without compaction.</summary>
+    /// <summary>The size of a large tree. Deleting most of it frees enough memory to trigger compaction.</summary>
     private const int LargeTreeBytes = 6 << 20, LargeTreeZnodes = 6000;
 
-    /// <summary>Adds a steady writer to most scenarios, and a large tree to a few. The others keep their idle times.</summary>
+    /// <summary>
+    /// Adds a steady writer to most scenarios, and a large tree to a few. The rest are unchanged, so idle periods still occur.
+    /// </summary>
     public static Scenario Vary(Scenario scenario)
     {
         var chance = scenario.Choice("swarm data");

@@ -41,7 +41,7 @@ internal sealed partial class SwarmFaults
         return InOrder();
     }
 
-    /// <summary>Draws the patterns that need a cluster at work, which a dense storm rarely has.</summary>
+    /// <summary>Draws the fault patterns that need a cluster that is making progress, which is rare in a dense storm.</summary>
     private void DrawAmongWorkingMembers()
     {
         DrawSeries("brief disk errors", oneIn: 4, FailDiskBriefly);
@@ -160,7 +160,7 @@ internal sealed partial class SwarmFaults
         });
     }
 
-    /// <summary>Moves the ensemble to few voters and then to others, and cuts the leader off in the middle of the second change.</summary>
+    /// <summary>Reconfigures to one small voter set and then to another, and partitions the leader during the second change.</summary>
     private void InterruptChange(TimeSpan at, ref RandomStream chance)
     {
         var second = at + TimeSpan.FromMilliseconds(700);

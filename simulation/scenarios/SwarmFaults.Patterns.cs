@@ -133,7 +133,7 @@ internal sealed partial class SwarmFaults
         });
     }
 
-    /// <summary>Lets heartbeats of a leader pass but no entries, for longer than it may lead in this state (S-25).</summary>
+    /// <summary>Drops a leader's appends but not its heartbeats, for several election timeouts (S-25).</summary>
     private void OnlyHeartbeats(TimeSpan at, ref RandomStream chance)
     {
         var lasts = ToMilliseconds(scenario.Settings.ElectionTimeout * (2 + chance.Below(12)));

@@ -31,7 +31,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         return InOrder();
     }
 
-    /// <summary>Draws faults to add to a world that has its own. They leave its members and its data alone.</summary>
+    /// <summary>Draws extra faults for a special-purpose world, excluding reconfigs and corruption.</summary>
     public IEnumerable<Fault> DrawAdditional()
     {
         foreach (var moment in Moments)
@@ -78,7 +78,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         return InOrder();
     }
 
-    /// <summary>Returns all faults by time, with a random choice of the common patterns that fits the budget.</summary>
+    /// <summary>Returns all faults in time order, after randomly dropping common patterns to fit the budget.</summary>
     private List<Fault> InOrder()
     {
         var chance = scenario.Choice("swarm faults within budget");
@@ -250,7 +250,9 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         }
     }
 
-    /// <summary>Returns the faults of a pattern without adding them. One that the lull would tear apart begins after it.</summary>
+    /// <summary>
+    /// Returns a pattern's faults without adding them. A pattern that would straddle the lull is postponed until after it.
+    /// </summary>
     private List<Fault> DrawPattern(Pattern pattern, TimeSpan at, ref RandomStream chance)
     {
         var first = _faults.Count;

@@ -43,7 +43,7 @@ internal static class SwarmWorlds
             Clients = [.. scenario.Clients.Select(plan => LockWorkload.Of(plan.Workload) is not null ? plan with { Habit = habit }
                 : plan.Workload == Registrant.Name && plan.Number % 2 == 0 ? plan with { Workload = Registrant.LeavingName } : plan)],
             Network = scenario.Network with { EventBreaks = Pick(ref chance, 0, 0, 0, 200_000) },
-            // Deep states need time without other faults.
+            // Sometimes drop the ordinary faults, because rare states take undisturbed time to reach.
             Faults = chance.Below(3) > 0 ? scenario.Faults : [.. scenario.Faults.Where(static fault => fault.Kind == FaultKind.Reconfig)],
         };
         return scenario with { Faults = new SwarmFaults(scenario, budget: budget).DrawIrregular() };
@@ -75,7 +75,9 @@ internal static class SwarmWorlds
     public static Scenario WithMonitoring(Scenario scenario) =>
         scenario.Choice("swarm monitoring").Below(8) == 0 ? WithClients(scenario, MonitoringClient.Name, 1) : scenario;
 
-    /// <summary>Lowers about half of the limits that delay work and refuse none, so far that ordinary clients reach them.</summary>
+    /// <summary>
+    /// Lowers about half of the backpressure limits until ordinary clients hit them. These limits delay work but reject none.
+    /// </summary>
     public static Scenario WithSmallBuffers(Scenario scenario)
     {
         var (chance, limits) = (scenario.Choice("swarm small buffers"), scenario.Limits);
@@ -124,7 +126,7 @@ internal static class SwarmWorlds
         var (settings, limits) = (DrawSettings(chance.Next()), DrawLimits(chance.Next()));
         if (limits.FrameBytes != scenario.Limits.FrameBytes && scenario.Settings.SuperDigest is not null)
             limits = scenario.Limits;   // clients with unusual requests rely on the size of a frame
-        // The checkers take their time limits from the first settings, so the next are not slower.
+        // The checkers derive their deadlines from the initial settings, so the new timeouts must not be longer.
         var faster = settings.ElectionTimeout < scenario.Settings.ElectionTimeout ? settings : scenario.Settings;
         return scenario with
         {

@@ -18,7 +18,7 @@ internal sealed record WorldKind(
     public bool Allows(int? members) => members is null || (members >= MembersMin && members <= MembersMax);
 
     /// <summary>Expands a seed to a scenario of this world. The result does not depend on which other worlds exist.</summary>
-    /// <param name="seed">Any seed. One that draws this world by itself gives the same scenario as <see cref="Swarm.Expand"/>.</param>
+    /// <param name="seed">Any seed. If it would select this world anyway, the result equals that of <see cref="Swarm.Expand"/>.</param>
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
     /// <exception cref="ArgumentOutOfRangeException">The world does not allow that number of voters.</exception>
     public Scenario Expand(ulong seed, int? members = null)
@@ -29,7 +29,7 @@ internal sealed record WorldKind(
         if (!Allows(plain.Members))
             plain = Swarm.DrawPlain(seed, Math.Clamp(plain.Members, MembersMin, MembersMax));
         var scenario = AddsFaults ? SpecialWorlds.WithOrdinaryFaults(Draw(plain)) : Draw(plain);
-        // These come last, because many worlds keep little of the plain scenario.
+        // Set these last, because many worlds discard most of the plain scenario.
         return scenario with
         {
             HasAuditLog = plain.Choice("swarm audit log").Below(4) == 0,

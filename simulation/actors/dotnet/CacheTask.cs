@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A task that follows the znodes that other tasks change with a <see cref="TreeCache"/>.</summary>
+/// <summary>A task that uses a <see cref="TreeCache"/> to mirror the znodes that other tasks change.</summary>
 internal sealed class CacheTask(DotnetProgram program) : DotnetTask(program)
 {
     private TreeCache? _cache;

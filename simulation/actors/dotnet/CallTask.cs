@@ -45,7 +45,7 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
     private Request.Create NewCreate(string path)
     {
         var kind = OneIn(3) ? Any(ZnodeKind.Ephemeral, ZnodeKind.Container, ZnodeKind.PersistentTtl) : ZnodeKind.Persistent;
-        // No task deletes a sequential znode, so there are few, and they end with their session.
+        // No task deletes sequential znodes, so keep them rare and ephemeral.
         if (OneIn(30))
             return new(OpCode.Create2, ApiPaths.Data + "/s", NewData(), AclOf(Program.DefaultAcl), (int)ZnodeKind.EphemeralSequential);
         var create = new Request.Create(OpCode.Create2, path, NewData(), AclOf(Program.DefaultAcl), (int)kind);
@@ -129,7 +129,7 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
             call, patience: null,
             token => session.SetDataAsync(Local(ApiPaths.Data), ((Request.SetData)call.Request!).Data, cancellationToken: token),
             static stat => AnswerOf(stat))));
-        // A write that exceeds a limit of the client is rejected alone.
+        // A write that exceeds a client-side limit is rejected without affecting the rest of the pipeline.
         Checkers.Results.CheckPipeline([.. calls.Where((_, i) => results[i].Problem is not TooManyRequestsException)]);
     }
 

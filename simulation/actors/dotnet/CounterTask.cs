@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A task that reads and changes a <see cref="SharedCounter"/>. Each change has a size of its own, which identifies it.</summary>
+/// <summary>A task that reads and changes a <see cref="SharedCounter"/>. Each change adds a unique amount, which identifies it.</summary>
 internal sealed class CounterTask(DotnetProgram program) : DotnetTask(program)
 {
     private long _lastRead;

@@ -3,8 +3,8 @@ using Quorate.Simulation.Programs;
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// The computer of a client that runs the .NET client and its recipes through their public API, in the way of the chaos kit. Its process
-/// has one connection at a time, which several tasks share.
+/// A client machine that runs the .NET client and its recipes through their public API, as the chaos kit does. Its process has one
+/// connection at a time, which several tasks share.
 /// </summary>
 internal sealed class DotnetComputer(World world, ClientPlan plan, int node, DriftingClock clock)
     : ProgramComputer(world, $"client {plan.Number}", node, plan.Number, clock, new(), [])
@@ -16,7 +16,7 @@ internal sealed class DotnetComputer(World world, ClientPlan plan, int node, Dri
 
     public ClientPlan Plan => plan;
 
-    /// <summary>Whether the storm has ended. Each task then does one more round, without giving up, and rests.</summary>
+    /// <summary>Whether the storm has ended. Each task then runs one more round without random cancellations, and goes idle.</summary>
     public bool IsFinishing { get; private set; }
 
     /// <inheritdoc cref="DotnetProgram.Awaited"/>
@@ -47,7 +47,7 @@ internal sealed class DotnetComputer(World world, ClientPlan plan, int node, Dri
         if (WorldThread.Escape is { } escape)
             World.Checkers.Report("Determinism", escape.Describe());
         _program?.Check(isIdle: !Running!.HasWork && NextDeadline > now.Instant);
-        // The time of a batch describes the members, and may be a good part of a heartbeat interval.
+        // Charge InputTime instead of BatchTime, which models servers and can be a large fraction of a heartbeat interval.
         return busy - World.Scenario.BatchTime + World.Scenario.InputTime;
     }
 

@@ -9,10 +9,10 @@ namespace Quorate.Simulation.Actors;
 [SuppressMessage("Design", "CA1001", Justification = "Run disposes of the connection, unless the computer crashes or the world ends.")]
 internal sealed class DotnetProgram
 {
-    /// <summary>A limit of queued events that a transaction can exceed.</summary>
+    /// <summary>An event queue limit so low that a single transaction can exceed it.</summary>
     private const int FewEvents = 2;
 
-    /// <summary>Longer than the pause of a recipe that has reached a limit of its client or the fence, by the slowest clock.</summary>
+    /// <summary>Exceeds a recipe's retry delay after it hits a client limit or the fence, even on the slowest clock.</summary>
     private static readonly TimeSpan RecipePause = TimeSpan.FromMilliseconds(300);
 
     private readonly List<DotnetTask> _tasks;
@@ -79,7 +79,7 @@ internal sealed class DotnetProgram
     /// <summary>The newest zxid in a reply to the current session.</summary>
     public Zxid Seen => Connection.Current is { } session ? Checkers.Sessions.Find(session.Id)!.Seen : Zxid.Zero;
 
-    /// <summary>What the program waits for. It is null once all tasks rest, and their views of the final tree have been checked.</summary>
+    /// <summary>The program's pending wait; null once all tasks are idle and their views of the final tree have been checked.</summary>
     public Wait? Awaited
     {
         get
@@ -96,18 +96,20 @@ internal sealed class DotnetProgram
     /// <summary>Whether the tasks may reach a limit of the client.</summary>
     public bool MayOverload => HasFewEvents || Plan.MaxOutstandingRequests < new QuorateOptions().MaxOutstandingRequests;
 
-    /// <summary>Whether a contender may still pause because its turn came when the session's fence was reached.</summary>
+    /// <summary>
+    /// Whether a contender may still be backing off because it became eligible for the lock while the session was fenced.
+    /// </summary>
     public bool WasJustFenced => Computer.World.Now - TrueTime.Later(_fencedAt, Computer.PausedUntil) <= RecipePause;
 
-    /// <summary>Removes the chroot from a path of the servers.</summary>
+    /// <summary>Converts a server path to a client path by removing the chroot.</summary>
     public string Local(string path) => _hasChroot ? path[ApiPaths.Root.Length..] : path;
 
-    /// <summary>Adds the chroot to a path of the program.</summary>
+    /// <summary>Converts a client path to a server path by adding the chroot.</summary>
     public string Absolute(string path) => _hasChroot ? ApiPaths.Root + path.TrimEnd('/') : path;
 
     public bool IsOwn(SessionId id) => _sessions.Exists(session => session.Id == id);
 
-    /// <summary>Returns a task that completes when a resting task has to look at the program again.</summary>
+    /// <summary>Returns a task that completes when idle tasks must wake up, to resume work or to shut down.</summary>
     public Task Woken() => IsClosing ? Task.CompletedTask : _wake.Task;
 
     public void Wake() => Interlocked.Exchange(ref _wake, new()).SetResult();
@@ -125,8 +127,8 @@ internal sealed class DotnetProgram
         await tasks;
     }
 
-    /// <summary>Compares what the API shows with the truth, after a turn of the process.</summary>
-    /// <param name="isIdle">Whether all continuations and due timers have run, so that the program has been told all there is.</param>
+    /// <summary>Compares the state that the API reports with the actual state, each time the process has run.</summary>
+    /// <param name="isIdle">Whether all continuations and due timers have run, so that no notification is pending.</param>
     public void Check(bool isIdle)
     {
         _checkedAt = null;
@@ -154,8 +156,8 @@ internal sealed class DotnetProgram
     }
 
     /// <summary>
-    /// Returns whether the recipes of a connected session have nothing more to do. Each event precedes the replies that show its change,
-    /// so their views must then be those of the last reply.
+    /// Returns whether the recipes of a connected session have no work left. A watch event arrives before any reply that reflects its
+    /// change, so the recipes' views must then match the tree at the last reply's zxid.
     /// </summary>
     private bool IsSettled(WireSession wire)
     {

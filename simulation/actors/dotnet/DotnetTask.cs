@@ -6,10 +6,12 @@ internal readonly record struct CallResult<T>(T Value, Exception? Problem)
     public bool IsOk => Problem is null;
 }
 
-/// <summary>A task of a program that uses the .NET client. It works in rounds, and hands all that it is told to the checkers.</summary>
+/// <summary>
+/// A task of a program that uses the .NET client. It works in rounds, and reports all results and events to the checkers.
+/// </summary>
 /// <remarks>
-/// Its code must stay on the thread of the world: no Task.Run, no ConfigureAwait(false), and only the computer's clock. Its paths are those
-/// of the servers, and lose the chroot only in the calls.
+/// Its code must stay on the simulation thread: no Task.Run, no ConfigureAwait(false), and only the simulated clock. It works with server
+/// paths, and removes the chroot only when it calls the API.
 /// </remarks>
 internal abstract class DotnetTask(DotnetProgram program)
 {
@@ -51,7 +53,8 @@ internal abstract class DotnetTask(DotnetProgram program)
     {
         try
         {
-            // A recipe would make the root a container, and the servers could then delete the chroot of another program.
+            // Create the root as a persistent znode first. A recipe would create it as a container, which the servers could delete while
+            // another program uses it as its chroot.
             while (!program.IsClosing && !await EnsureExists(ApiPaths.Data))
                 await Think();
             for (var round = 0; !program.IsClosing; round++)
@@ -69,15 +72,15 @@ internal abstract class DotnetTask(DotnetProgram program)
         }
     }
 
-    /// <summary>Checks what the task has been told, when its program has nothing left to run.</summary>
+    /// <summary>Checks the notifications that the task has received. Called when its program has nothing left to run.</summary>
     public virtual void CheckIdle() { }
 
-    /// <summary>Checks the task's view of the tree, when its session also has nothing in flight and has seen a zxid.</summary>
+    /// <summary>Checks the task's view against the tree at the last zxid seen. Called when idle with no request in flight.</summary>
     public virtual void CheckSettled(SessionId session, Zxid seen) { }
 
     protected abstract Task Round();
 
-    /// <summary>Disposes of what the task keeps between its rounds.</summary>
+    /// <summary>Disposes of the recipe that the task keeps open between rounds.</summary>
     protected virtual Task Close() => Task.CompletedTask;
 
     protected bool OneIn(int count) => Random.Below((ulong)count) == 0;
@@ -92,7 +95,7 @@ internal abstract class DotnetTask(DotnetProgram program)
     protected TimeSpan AnyTime() =>
         Random.Between(TimeSpan.Zero, Any(2 * ShortestDelay, 40 * ShortestDelay, 400 * ShortestDelay, program.Plan.SessionTimeout));
 
-    /// <summary>Returns when to cancel a call; null for most calls, and for all after the storm.</summary>
+    /// <summary>Returns the delay before cancelling a call, or null to let it finish. After the storm it is always null.</summary>
     protected TimeSpan? Patience() => !IsFinishing && OneIn(5) ? AnyTime() : null;
 
     /// <summary>Returns how long to follow a stream of changes.</summary>
@@ -101,11 +104,11 @@ internal abstract class DotnetTask(DotnetProgram program)
     /// <summary>Returns a text that no other call writes.</summary>
     protected string NewText() => $"{Checkers.Results.NextNumber()} of client {Client}";
 
-    /// <summary>Describes a call of a recipe that begins now.</summary>
+    /// <summary>Creates the checkers' record of a recipe call that begins now.</summary>
     protected ApiCall NewCall(string name) => new(
         Client, name, World.Now, World.HistoryCheckers.History.Operations.Count, program.Seen, World.HistoryCheckers.CommittedHistory.Zxid);
 
-    /// <summary>Describes a call of a recipe that has a lasting effect, and begins now.</summary>
+    /// <summary>Creates the checkers' record of a recipe call that begins now and changes persistent state.</summary>
     protected ApiCall NewWrite(string name) => NewCall(name) with { IsCounted = true, MayBeUnknown = true };
 
     /// <summary>Describes a call that sends one request, and begins now.</summary>
@@ -153,7 +156,8 @@ internal abstract class DotnetTask(DotnetProgram program)
         var result = await Call(call, patience, make);
         if (result.IsOk)
             Checkers.Results.Answered(call, asAnswer(result.Value));
-        // A removal of watches waits for its reply, and a call on a closing session for the end of that session.
+        // The request timeout has two exceptions: removeWatches always waits for its reply, and a call on a closing session waits until the
+        // session has ended.
         var hasTimeout = call.Request!.Op != OpCode.RemoveWatches && !program.IsClosing;
         if (hasTimeout && program.Computer.PausedUntil <= call.At)
             Checkers.Results.CheckDuration(call, Now - begun, program.Plan.RequestTimeout);

@@ -12,7 +12,7 @@ internal sealed class EvictorTask(DotnetProgram program) : DotnetTask(program)
             return;
         var path = PathRules.Child(parent, Any<string>([.. listed.Value.Names.Order(StringComparer.Ordinal)]));
         Checkers.Leases.Evicting(path);
-        // As a transaction, the checkers can tell it from the delete of the znode's owner.
+        // Delete in a multi, so that the checkers can distinguish the eviction from a delete by the znode's owner.
         await Commit(Connection.Transaction().Delete(Local(path)), new Request.Delete(path));
     }
 }

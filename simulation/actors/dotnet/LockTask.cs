@@ -126,10 +126,10 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
         };
         Checkers.Leases.Acquired(held, lease.Handle.Client.Id);
         if (!lease.MayAct)
-            return held;   // it has ended before the program could run
+            return held;   // the lease ended before this continuation ran
         World.LockHistory.Acquired(held);
         _holding = (held, lease);
-        // A few leases last long enough to meet a fault.
+        // Hold a few leases long enough for a fault to hit them.
         for (var steps = OneIn(10) ? 30 : Random.Below(3); steps > 0 && lease.MayAct && !IsFinishing; steps--)
         {
             await Think();

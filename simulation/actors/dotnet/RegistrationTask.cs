@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A task that registers an instance of a service, changes its address and its status, and sometimes deregisters it.</summary>
-/// <remarks>A restarted program uses the same IDs and the same first data, so it meets the znodes of its predecessor.</remarks>
+/// <remarks>A restarted program reuses the same IDs and initial data, so it collides with the previous process's znodes.</remarks>
 /// <param name="program">The program.</param>
 /// <param name="number">The position of the task in its program.</param>
 internal sealed class RegistrationTask(DotnetProgram program, int number) : DotnetTask(program)

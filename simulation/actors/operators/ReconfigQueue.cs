@@ -5,8 +5,8 @@ namespace Quorate.Simulation.Actors;
 /// finished after the storm.
 /// </summary>
 /// <remarks>
-/// A server whose disk was emptied becomes a member again in any case. A disk is emptied only if all voters run and agree on the
-/// membership, and the remaining voters keep all acknowledged entries.
+/// A server whose disk was wiped is always added back. A disk is wiped only if all voters are running and agree on the membership, and the
+/// remaining voters keep all acknowledged entries.
 /// </remarks>
 internal sealed class ReconfigQueue(World world)
 {
@@ -22,10 +22,10 @@ internal sealed class ReconfigQueue(World world)
     /// <summary>Whether the change returned by <see cref="TryNext"/> must be repeated until it succeeds.</summary>
     public bool IsRequired => _required.Count > 0;
 
-    /// <summary>Adds a change of the role of servers. Disks are emptied one at a time.</summary>
+    /// <summary>Queues a membership change. A change that wipes disks is split, so that only one is wiped at a time.</summary>
     public void Add(MemberChange change, ServerId[] ids)
     {
-        // A member that is removed before it knows the id of its ensemble is a stranger, and can return only with an empty disk.
+        // Skip changes during a takeover. A member removed before it learns its cluster id could rejoin only with an empty disk.
         if (world.Members.Any(static member => member.IsTakingOver))
             return;
         foreach (var together in ids.Chunk(change is MemberChange.Replace or MemberChange.Renew ? 1 : byte.MaxValue))
@@ -39,8 +39,8 @@ internal sealed class ReconfigQueue(World world)
     public void DropPending() => _requested.Clear();
 
     /// <summary>
-    /// Returns the next change to request. A replacement is split into a removal and an addition. The request for a new disk is repeated
-    /// until the ensemble has it, because the leader may not have noticed the end of the old one.
+    /// Returns the next change to request. A replacement is split into a removal and an addition. A request to accept a new disk is
+    /// repeated until the membership lists that disk, because the leader may not have noticed yet that the old disk is gone.
     /// </summary>
     public bool TryNext(out MemberChange change, out ServerId[] ids)
     {
@@ -86,7 +86,7 @@ internal sealed class ReconfigQueue(World world)
 
     private void EmptyDisk(MemberChange change, ServerId id)
     {
-        // Operators take the first two steps of a replacement in either order.
+        // Operators wipe the disk either before or after removing the member. The disk id's parity chooses the order.
         var diskId = world.Leader!.Server!.Membership.Find(id)!.DiskId;
         _leaving = change == MemberChange.Replace && diskId % 2 == 1 ? (id, diskId) : default;
         if (_leaving == default)

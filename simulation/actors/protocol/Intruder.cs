@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client that opens a session, and then asks for it with a wrong password until it has expired.</summary>
+/// <summary>A client that opens a session, and then keeps reconnecting to it with a wrong password until it expires.</summary>
 internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry expiry) : IActor
 {
     public const string Name = "intruder";

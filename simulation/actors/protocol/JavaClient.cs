@@ -8,7 +8,7 @@ internal abstract class JavaClient(ClientPlan plan, IActorPorts ports) : Protoco
 {
     private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(1);
 
-    // The keys are drawn first. Whether OrderBy asks for the key of a single element differs between native and other builds.
+    // Draw the sort keys eagerly for determinism: native and JIT builds differ in whether OrderBy computes a lone element's key.
     private readonly ServerId[] _members =
         [.. ports.Members.Select(id => (id, Key: ports.Random.Next())).ToArray().OrderBy(static it => it.Key).Select(static it => it.id)];
     private int _dials, _failures;

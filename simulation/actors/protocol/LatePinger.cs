@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that stays connected and pings only when its session is in danger: after half of the timeout, when its silence is in the log,
-/// or at the very end. Its session may expire, but not after the ping was answered.
+/// A client that stays connected but pings only when its session is at risk: after half of the timeout, when the leader logs the session as
+/// silent, or around the expiry. Its session may expire, but an answered ping must keep it alive.
 /// </summary>
 internal sealed class LatePinger(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
@@ -13,8 +13,8 @@ internal sealed class LatePinger(ClientPlan plan, IActorPorts ports) : ProtocolC
     protected override void Act()
     {
         if (Ports.Random.Below(4) == 0)
-            SendRequest(new Request.Delete("/absent"));   // a write ends a silence without an entry of the leader
-        // The entry of a silence or an expiry needs between a fraction of a millisecond and a tenth of a second to be committed.
+            SendRequest(new Request.Delete("/absent"));   // a write clears the silent state without a housekeeping entry
+        // Race with the entry that marks the session as silent or expired, which takes about 0.2 ms to 100 ms to commit.
         var near = TimeSpan.FromMicroseconds(200 << (int)Ports.Random.Below(10));
         Ping(Ports.Random.Below(4) switch
         {

@@ -37,7 +37,9 @@ internal sealed class NewClient(ClientPlan plan, IActorPorts ports, bool mustLog
             SendRequest(RequestGenerator.Login, AuthXid);
     }
 
-    /// <summary>Takes any result for service, since the root's ACL or a limit may forbid the write. The model checks it.</summary>
+    /// <summary>
+    /// Counts even an error reply as being served, since the root's ACL or a limit may forbid the write. The model checks the result.
+    /// </summary>
     protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {
         if (xid == AuthXid)

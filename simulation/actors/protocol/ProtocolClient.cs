@@ -34,7 +34,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>Whether the storm has ended.</summary>
     protected bool IsFinishing { get; private set; }
 
-    /// <summary>Whether the client goes on after the storm, since faults have delayed work that it must complete.</summary>
+    /// <summary>Whether the client must keep working after the storm, because faults have delayed its required requests.</summary>
     protected virtual bool HasRequiredWork => false;
 
     /// <summary>The number of requests without a reply, not counting pings.</summary>
@@ -52,7 +52,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>The newest zxid that the client has seen.</summary>
     protected Zxid Seen => new(_zxid);
 
-    /// <summary>The silence of a server after which the client leaves it.</summary>
+    /// <summary>How long a server may be silent before the client disconnects.</summary>
     protected virtual TimeSpan ServerTimeout => Timeout * 2 / 3;
 
     public virtual void Start() => Dial(plan.SessionTimeout);
@@ -157,7 +157,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
 
     protected void Send(int xid, OpCode op, ReadOnlySpan<byte> record) => _session.Send(xid, op, record);
 
-    /// <summary>Handles the first frame of a server.</summary>
+    /// <summary>Handles the server's ConnectResponse.</summary>
     protected virtual void Attached(ReadOnlySpan<byte> frame)
     {
         if (!_session.IsGranted(frame))

@@ -14,7 +14,7 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     public int Timeout { get; private set; }
 
     /// <summary>
-    /// Returns the timeout for a reply: a short one in the storm, and that of ZooKeeper's Java client when progress is due.
+    /// Returns the handshake timeout: short during the storm, and like the Java client's in the calm, when progress is required.
     /// </summary>
     public TimeSpan ReplyTimeout(bool isCalm) =>
         isCalm ? CalmReplyTimeout(plan.SessionTimeout, ports.Members.Count) : plan.SessionTimeout / 8;

@@ -157,7 +157,7 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
         Send(UnanswerableXid, OpCode.WhoAmI, new byte[padding]);
     }
 
-    /// <summary>Connects, and sends a wrong password, a frame that is no ConnectRequest, or only a part of a frame.</summary>
+    /// <summary>Connects, and sends a wrong password, a malformed ConnectRequest, or a truncated frame.</summary>
     private void SendInvalidHandshake()
     {
         Pause(Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4)));

@@ -17,7 +17,9 @@ internal sealed class SlowReadBuffer
         NextAt = Instant.Earlier(NextAt, Instant.Later(now, _freeAt));
     }
 
-    /// <summary>Returns the next portion if it is due, or all bytes if the program is not slow. The span lasts until more come.</summary>
+    /// <summary>
+    /// Takes the next portion if it is due, or all bytes if the program is not slow. The span is valid until more bytes are added.
+    /// </summary>
     public bool TryTake(Instant now, TimeSpan pace, out ReadOnlySpan<byte> portion)
     {
         portion = default;

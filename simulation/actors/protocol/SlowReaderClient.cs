@@ -1,16 +1,16 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// Sends more requests than a server lets stand unanswered, and reads the replies slowly, for longer than its session timeout. The server
-/// then does not read its pings, but the session must survive (kernel/docs/design/flow.md#throttled-connections).
+/// Exceeds the server's limit on outstanding requests, and reads the replies slowly, for longer than its session timeout. Backpressure then
+/// stops the server from reading its pings, but the session must survive (kernel/docs/design/flow.md#throttled-connections).
 /// </summary>
 internal sealed class SlowReaderClient : ProtocolClient
 {
     public const string Name = "slowreader";
 
     /// <summary>
-    /// A server stops reading at the limit of unanswered requests, and continues when half of them are answered. Each reply has a fixed
-    /// size in bytes.
+    /// The most requests that this client keeps outstanding, and the size of an exists reply. A server stops reading at its own limit of
+    /// outstanding requests, and resumes when half of them are answered.
     /// </summary>
     private const int UnansweredMax = 120, AnswerBytes = 88;
 

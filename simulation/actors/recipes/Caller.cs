@@ -2,12 +2,12 @@ using Quorate.Kernel.Discovery;
 
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A call of the instance on the client with the given number.</summary>
+/// <summary>A recorded call to a service instance. <c>Callee</c> is the number of the client that runs the instance.</summary>
 internal readonly record struct PastCall(TrueTime At, int Callee, bool IsAnswered);
 
 /// <summary>
-/// A client that watches the instances of a service, and calls them with the real table and balancer. A call that finds no instance goes to
-/// another one at once.
+/// A client that watches the instances of a service, and calls them with the real table and balancer. If an instance is unreachable, the
+/// call is immediately retried on another.
 /// </summary>
 internal sealed class Caller : PeriodicClient
 {
@@ -32,11 +32,11 @@ internal sealed class Caller : PeriodicClient
     /// <param name="ports">The ports of the program.</param>
     /// <param name="settings">The settings of the real client.</param>
     /// <param name="checkers">The checkers of the run.</param>
-    /// <param name="call">Calls the client with a number.</param>
+    /// <param name="call">Calls the instance that runs on the client with the given number.</param>
     public Caller(ClientPlan plan, IActorPorts ports, ClientSettings settings, Checkers checkers, Func<int, CallOutcome> call)
         : base(plan, ports, settings)
     {
-        // A call in 400 ms gives the times that ship. A faster caller gets shorter ones, so that they end within a run.
+        // A think time of 400 ms yields the production defaults. A faster caller gets shorter timeouts, so that they elapse within a run.
         var discovery = new DiscoverySettings
         {
             Zone = plan.Number % 2 == 1 ? ZoneOf(plan.Number) : null,

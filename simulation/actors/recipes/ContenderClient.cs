@@ -125,7 +125,7 @@ internal sealed class ContenderClient : IActor
 
     public void ResumeWork() => _isFinishing = false;
 
-    /// <summary>Handles due deadlines of the contender before any other event, with the fence as it was.</summary>
+    /// <summary>Handles the contender's due deadlines first, before the next event can advance the fence.</summary>
     private void TickContender()
     {
         if (_contender is not null && DueAt <= Now)
@@ -206,7 +206,7 @@ internal sealed class ContenderClient : IActor
             Act(held, choice - _workload.Disconnects);
     }
 
-    /// <summary>Acts on the resource or writes to the tree, now or later, after the check that it may.</summary>
+    /// <summary>Acts on the resource or writes to the tree, now or later. The caller has checked that the lease is valid.</summary>
     private void Act(HeldLock held, int choice)
     {
         if (choice < _workload.Acts)

@@ -1,14 +1,14 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// Writes for a lock holder to a znode beside the queue, with transactions guarded by the lock. Some writes are sent long after the
-/// decision. Writes without a reply are sent again, if necessary in the next session.
+/// Writes to a sibling of the lock's znode on behalf of the holder, in transactions guarded by the lock. Some writes are sent long after
+/// the holder decided to make them. Unanswered writes are retried, in the next session if necessary.
 /// </summary>
 /// <remarks>After the decision, neither the fence nor the session is checked again. The guard alone must stop late writes.</remarks>
 /// <param name="path">The path of the znode.</param>
 /// <param name="thinkTime">The approximate delay before a write is sent again.</param>
 /// <param name="ports">The ports of the program.</param>
-/// <param name="ask">Sends a request with a number in the current session.</param>
+/// <param name="ask">Sends a request with the given ticket in the current session.</param>
 internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts ports, Action<ulong, OpCode, byte[]> ask)
 {
     private readonly Arena _record = new();
@@ -16,7 +16,7 @@ internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts
     private readonly List<(Instant At, byte[] Transaction)> _scheduled = [];
     private Guard? _guard;
     private byte[] _data = [];
-    private ulong _lastTicket = 1UL << 63;   // outside the range of the contender's numbers
+    private ulong _lastTicket = 1UL << 63;   // avoids collisions with the contender's tickets
     private bool _isFinishing;
 
     /// <summary>When the next write is due.</summary>

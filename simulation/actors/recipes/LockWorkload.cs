@@ -13,7 +13,7 @@ internal sealed record LockWorkload
     /// <summary>The lock modes. Each time that the client joins, it draws one of them.</summary>
     public required IReadOnlyList<(LockMode Discipline, LockSharing Grip)> Modes { get; init; }
 
-    /// <summary>The znode beside the queue for guarded writes of lock holders.</summary>
+    /// <summary>The sibling of the queue znode that lock holders update with guarded writes.</summary>
     public string GuardedPath => $"{Queue}-done";
 
     /// <summary>Whether the lock admits only one writer at a time.</summary>
@@ -57,7 +57,7 @@ internal sealed record LockWorkload
     /// <summary>Whether the steps of the client come at equal intervals.</summary>
     public bool IsSteady { get; init; }
 
-    /// <summary>The step of a holder in which it releases the lock at the latest.</summary>
+    /// <summary>The maximum number of steps for which a client holds the lock.</summary>
     public int StepsPerTurn { get; init; } = int.MaxValue;
 
     /// <summary>A batch job that acts in each step while it leads, and causes no faults of its own.</summary>
@@ -95,10 +95,12 @@ internal sealed record LockWorkload
         TimesOut = 200,
     };
 
-    /// <summary>A mixer that still takes a free lock after its timeout, and sometimes creates a znode that nobody may read.</summary>
+    /// <summary>
+    /// A variant of <see cref="Mixer"/> that mostly tries to acquire without waiting, and sometimes creates an unreadable znode.
+    /// </summary>
     public static LockWorkload Trier { get; } = Mixer with { Name = "trier", TimesOut = 800 };
 
-    /// <summary>Workloads beside the ordinary ones.</summary>
+    /// <summary>Special-purpose workloads, which are not part of <see cref="All"/>.</summary>
     public static IReadOnlyList<LockWorkload> Special { get; } = [Job, Turns, Mixer, Trier];
 
     /// <summary>The lock workloads: leader election, a lock, a read-write lock and a semaphore with two permits.</summary>

@@ -3,8 +3,8 @@ using static Quorate.Simulation.Actors.RequestGenerator;
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that disturbs the queues of locks. It deletes empty queues, and adds znodes of no contender. It also creates queues and their
-/// parent as ephemeral znodes, below which contenders are refused. All of this ends with its session.
+/// A client that interferes with lock queues. It deletes empty queues, and adds children that belong to no contender. It also creates
+/// queues and their parent as ephemeral znodes, so that contenders cannot create children. All its znodes vanish with its session.
 /// </summary>
 internal sealed class Obstructor(ClientPlan plan, IActorPorts ports, ClientSettings settings) : PeriodicClient(plan, ports, settings)
 {

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client that registers an instance of a service with the real recipe, in one session after the other.</summary>
+/// <summary>A client that registers a service instance with the real recipe, and registers again in each new session.</summary>
 internal sealed class Registrant : ClientActor
 {
     public const string Name = "registrant";
@@ -14,10 +14,12 @@ internal sealed class Registrant : ClientActor
     /// <summary>The name of the workload that often releases its registration, and then registers again.</summary>
     public const string LeavingName = "leaver";
 
-    /// <summary>The name of the workload that registers there too, and now and then changes its status, or drains and returns.</summary>
+    /// <summary>
+    /// The workload that registers under <see cref="Caller.Service"/>, and sometimes changes its status, or drains and registers again.
+    /// </summary>
     public const string ChangingName = "deployed";
 
-    /// <summary>The name of the workload that registers there too, and answers each call with an error.</summary>
+    /// <summary>The workload that registers under <see cref="Caller.Service"/>, and answers each call with an error.</summary>
     public const string FailingName = "failing";
 
     private readonly RegistrationConsistency _registrations;

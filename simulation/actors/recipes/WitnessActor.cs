@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>The witness on the computer of a client, by what it can see.</summary>
+/// <summary>The kinds of witness on a client's machine. They differ in how well they can observe the client's process.</summary>
 internal enum WitnessKind
 {
     /// <summary>There is no witness.</summary>
@@ -13,12 +13,14 @@ internal enum WitnessKind
     Hidden,
     /// <summary>It is in another PID namespace, where it never finds the pid.</summary>
     Contained,
-    /// <summary>It has the boot id of another machine, to which the files were copied. It never finds the pid either.</summary>
+    /// <summary>It runs on another machine with copied session files, so its boot id differs and it never finds the pid.</summary>
     Remote,
 }
 
-/// <summary>A witness, with the shipped decision and the shipped client. It shares network, clock and power with its client.</summary>
-/// <remarks>Every second process of the client gets the pid of its predecessor. The session files survive a loss of power.</remarks>
+/// <summary>
+/// A witness that runs the production proof-of-death logic and client. It shares network, clock and power with its client.
+/// </summary>
+/// <remarks>Every second client process reuses the previous pid. Session files survive a power loss.</remarks>
 /// <param name="plan">The plan of the client.</param>
 /// <param name="ports">The ports of the witness.</param>
 /// <param name="owner">The computer of the client.</param>

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client that sends three writes at short intervals and waits for all. No later write reveals the loss of the last.</summary>
+/// <summary>
+/// A client that sends three writes in quick succession, and waits for all replies. If the last write is lost in transit, no later write
+/// exposes the gap.
+/// </summary>
 internal sealed class BatchWriter(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
     public const string Name = "batcher";

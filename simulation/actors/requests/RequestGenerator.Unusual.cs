@@ -3,13 +3,13 @@ namespace Quorate.Simulation.Actors;
 /// <summary>Requests that only some workloads send: all schemes of ACLs, quotas, and arguments at and beyond their bounds.</summary>
 internal sealed partial class RequestGenerator
 {
-    /// <summary>The name for the auth scheme ensemble, and the sasl identity of the super user.</summary>
+    /// <summary>The cluster name for the "ensemble" auth scheme, and the super user's SASL identity.</summary>
     public const string EnsembleName = "simulated", SaslSuperUser = "admin@EXAMPLE.COM";
 
     /// <summary>The size of the large znodes of <see cref="Workload.Bulk"/>.</summary>
     public const int BulkBytes = 16_000;
 
-    /// <summary>An auth packet that servers accept as long as the connection has room for an identity.</summary>
+    /// <summary>An auth packet that servers accept unless the connection has reached its identity limit.</summary>
     public static readonly Request.Auth Login = new("digest", "user0:secret"u8.ToArray());
 
     private static readonly (string Scheme, string? Id)[] ValidIds =
@@ -99,7 +99,7 @@ internal sealed partial class RequestGenerator
         return new(scheme, Encoding.UTF8.GetBytes(text));
     }
 
-    /// <summary>Draws a list. Most entries of a long list name other users, so that the list still denies something.</summary>
+    /// <summary>Draws an ACL. Most entries of a long ACL name other users, so that it still denies some access.</summary>
     private static Acl AnyList(SeededRandom random)
     {
         var items = new AclItem[One(random, 40) ? 70 : Any(random, 1, 2, 3, 4, 11, 12, 13)];

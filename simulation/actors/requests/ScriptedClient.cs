@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client that sends the requests of its plan one by one. It repeats one whose expected result is lost.</summary>
+/// <summary>
+/// A client that sends scripted requests one at a time. A request with an expected result is resent if its reply is lost.
+/// </summary>
 internal sealed class ScriptedClient(ClientPlan plan, IActorPorts ports, WorkloadProgress progress, Checkers checkers)
     : ProtocolClient(plan, ports)
 {

@@ -18,7 +18,7 @@ internal sealed class SimClient : ClientActor
     /// <param name="workload">The workload.</param>
     /// <param name="number">The number of the client.</param>
     /// <param name="progress">The progress of the workload, which survives crashes.</param>
-    /// <param name="scenario">The scenario, for what its servers accept.</param>
+    /// <param name="scenario">The scenario, which gives the servers' limits and required auth schemes.</param>
     public SimClient(IActorPorts ports, Workload workload, int number, WorkloadProgress progress, Scenario scenario)
         : base(ports)
     {

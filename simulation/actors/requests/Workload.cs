@@ -39,7 +39,7 @@ internal sealed record Workload
     /// <summary>Whether each client uses only one subtree and never the root. The histories of the subtrees are then independent.</summary>
     public bool KeepsToOneIsland { get; init; }
 
-    /// <summary>Whether reads can set watches, and the client also adds watches on their own.</summary>
+    /// <summary>Whether reads can set watches, and the client also sends addWatch, checkWatches and removeWatches.</summary>
     public bool Watches { get; init; } = true;
 
     /// <summary>Whether some znodes are ephemeral.</summary>
@@ -120,7 +120,7 @@ internal sealed record Workload
             "readers" => reader,
             "syncers" => reader with { Syncs = true, Watches = false },
             "sleepers" => reader with { WatchesReads = true, ThinkTime = SleepFactor * plan.ThinkTime },
-            // Each pong sends the delayed events of its connection. A long session has few pings.
+            // A pong flushes the connection's delayed watch events, so use a long session timeout to make pings rare.
             "listers" => workload with
             {
                 Lists = true,
@@ -137,7 +137,8 @@ internal sealed record Workload
             "bulk" => workload with { Bulk = true, ThinkTime = plan.ThinkTime + TimeSpan.FromMilliseconds(30) },
             "large" => workload with { LargeData = true, Islands = 1, Misuses = false, Burst = 6, MaxOutstandingRequests = 8 },
             "largeslow" => Of(plan with { Workload = "large" }) with { ReadPace = TimeSpan.FromMilliseconds(2) },
-            // WingGong leaves out a subtree with other requests than these, and its search is exponential in the concurrent writes.
+            // The WingGong linearizability checker skips subtrees with ephemerals or misuses, and its search is exponential in the number
+            // of concurrent writes.
             "registers" => Of(plan with { Workload = "islands" }) with
             {
                 Islands = 2,

@@ -21,7 +21,7 @@ internal sealed class FencedResource(string name, Func<TrueTime> now, Action<Act
     /// <summary>All actions in the order of true time, including refused ones.</summary>
     public IReadOnlyList<Act> Acts => _acts;
 
-    /// <summary>The checker for two programs that act at once.</summary>
+    /// <summary>Detects two programs that act as the holder simultaneously.</summary>
     internal StaleMaster StaleMaster { get; } = new();
 
     /// <summary>The checker for older tokens accepted after newer ones.</summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Resources;
 
-/// <summary>A write to the znode beside a queue, guarded by the lock of its holder.</summary>
+/// <summary>A lock holder's guarded write to a sibling of the queue znode.</summary>
 /// <param name="Token">The fencing token of the lock.</param>
 /// <param name="Znode">The znode of the holder in the queue.</param>
 internal readonly record struct GuardedWrite(Zxid Token, string Znode)

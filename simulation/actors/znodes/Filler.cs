@@ -10,7 +10,9 @@ internal sealed class Filler(ClientPlan plan, IActorPorts ports, WorkloadProgres
 
     private const int PipelineMax = 4, ReadEvery = 4, KeepEvery = 8;
 
-    /// <summary>The number of writes above which the directory is filled with multis, and the bytes of an operation without data.</summary>
+    /// <summary>
+    /// The target number of requests per fill, reached by batching writes in multis, and an operation's size without its data.
+    /// </summary>
     private const int WritesPerFill = 200, OperationBytes = 64;
 
     private readonly string _directory = $"/data-{plan.Number}";

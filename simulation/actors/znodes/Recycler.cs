@@ -1,14 +1,14 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that deletes znodes, creates them anew and reads them. A new znode takes the slot of an old one in the tree, and has its
-/// lengths and version numbers. So only a zxid tells a server that a cached reply is out of date.
+/// A client that deletes, recreates and reads znodes. A new znode reuses an old znode's slot in the tree, with the same lengths and version
+/// numbers, so only the zxid tells a server that a cached reply is stale.
 /// </summary>
 internal sealed class Recycler(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
     public const string Name = "recycler";
 
-    /// <summary>The shortest data that a server can cache. A list of one of the children has the same length in a reply.</summary>
+    /// <summary>The shortest data that a server can cache. A child list with one name is encoded in the same number of bytes.</summary>
     private const int DataBytes = 16;
 
     private static readonly string[] Parents = ["/recycled-a", "/recycled-b"];

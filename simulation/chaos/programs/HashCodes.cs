@@ -30,13 +30,15 @@ internal static class HashCodes
             ? called.Name is nameof(HashCode.Combine) or nameof(HashCode.ToHashCode)
             : IsGetHashCode(called) && $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
 
-    /// <summary>The name of an explicit implementation begins with the interface.</summary>
+    /// <summary>Also matches explicit interface implementations, whose names are prefixed with the interface.</summary>
     private static bool IsGetHashCode(MethodBase method) =>
         method.Name == nameof(GetHashCode) || method.Name.EndsWith("." + nameof(GetHashCode), StringComparison.Ordinal);
 
     private static bool IsStable(Type type) => type.IsPrimitive || type.IsEnum || Stable.Contains(type);
 
-    /// <summary>The compiler calls the GetHashCode of a string through object.</summary>
+    /// <summary>
+    /// Formats the call for a report. Omits the type for object, because string.GetHashCode is compiled as a call on object.
+    /// </summary>
     private static string Written(MethodBase called, Type type) =>
         type == typeof(object) ? called.Name : $"{type.Name.Split('`')[0]}.{called.Name}";
 }

@@ -25,7 +25,9 @@ internal static class MethodNames
     public static string? Of(object? continuation) =>
         continuation is Delegate { Target: { } target } ? OfMachine(target.GetType()) ?? OfMachineAmong(target.GetType()) : null;
 
-    /// <summary>Returns the name of the method behind a state machine, or null if the type is none or is not the user's.</summary>
+    /// <summary>
+    /// Returns the source method of an async state machine, or null if the type is not a state machine in the user's code.
+    /// </summary>
     public static string? OfMachine(Type type) =>
         typeof(IAsyncStateMachine).IsAssignableFrom(type) && IsTheirs(type) ? SourceMethodOf(type) : null;
 

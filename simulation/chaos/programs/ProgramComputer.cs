@@ -11,10 +11,10 @@ internal class ProgramComputer(
     World world, string name, int node, int number, DriftingClock clock, WorldThread stage, IReadOnlyList<Func<Task>> programs)
     : ClientComputer(world, name, node, clock)
 {
-    /// <summary>The kinds of program steps and resource actions in the digest of a run.</summary>
+    /// <summary>The tags for program steps and resource actions in the run's digest.</summary>
     private const int TurnMark = 200, ActMark = 201;
 
-    /// <summary>The kinds of events besides that of the base class.</summary>
+    /// <summary>Event kinds in addition to the base class's event.</summary>
     private const int Exits = 1, Restarts = 2;
 
     private const int FramesMax = 6;
@@ -25,8 +25,8 @@ internal class ProgramComputer(
     private readonly List<ClientTap> _taps = [];
 
     /// <summary>
-    /// The code that ran before each crash. It is kept until the end of the run, since a task that this code would still have awaited must
-    /// not count as one that is never awaited.
+    /// Processes that have crashed or exited. They stay referenced until the run ends, so that a task they would still have awaited is not
+    /// collected and reported as unobserved.
     /// </summary>
     private readonly List<ProgramRun> _pastRuns = [];
 
@@ -49,10 +49,10 @@ internal class ProgramComputer(
 
     public IPAddress Address => field ??= new([10, 0, (byte)(number >> 8), (byte)number]);
 
-    /// <summary>What the application has logged, also before crashes. It is empty unless <see cref="KeepsLog"/>.</summary>
+    /// <summary>The application's log, across restarts. It is empty unless <see cref="KeepsLog"/> is true.</summary>
     public List<LoggedLine> Log { get; } = [];
 
-    /// <summary>Whether this run is the one from which a failure is told.</summary>
+    /// <summary>Whether to record log lines, which is needed only in the rerun that produces a failure report.</summary>
     public bool KeepsLog => World.DiagramData is not null;
 
     public ProgramTime Time => field ??= new(this);
@@ -63,7 +63,7 @@ internal class ProgramComputer(
     /// <summary>Whether the application has yet to start its host. Between two processes, the last process counts.</summary>
     public bool IsStarting => (Running ?? _pastRuns.LastOrDefault()) is { IsStarting: true };
 
-    /// <summary>The locks and leaderships that the programs have acquired, also before crashes.</summary>
+    /// <summary>The locks and leaderships that the programs have acquired, across restarts.</summary>
     public List<ProgramLease> Leases { get; } = [];
 
     /// <summary>The current time of both clocks.</summary>
@@ -83,7 +83,7 @@ internal class ProgramComputer(
     /// <summary>Returns a random number from the computer's own stream.</summary>
     public ulong Draw() => _seeds.Next();
 
-    /// <summary>Handles new work of the programs.</summary>
+    /// <summary>Schedules the machine to run newly queued work, unless it is already running.</summary>
     public void HasMore()
     {
         if (WorldThread.Current != this)
@@ -93,7 +93,7 @@ internal class ProgramComputer(
     /// <summary>Adds an action of a program to the digest. Two runs of a seed must have the same actions.</summary>
     public void Mark(long what, ReadOnlySpan<byte> bytes) => World.Digest.Add(Node, ActMark, (ulong)what, World.Now.Ticks, bytes);
 
-    /// <summary>Records a line for the story and the diagram.</summary>
+    /// <summary>Records a line for the failure report's timeline and diagram.</summary>
     /// <param name="text">The rest of a sentence that begins with the name of the computer.</param>
     /// <param name="isWarning">Whether something has gone wrong.</param>
     public void AddToStory(string text, bool isWarning)
@@ -160,11 +160,11 @@ internal class ProgramComputer(
     /// <summary>Returns unobserved exceptions of tasks that the programs still reference.</summary>
     public IEnumerable<Exception> Unobserved() => RunsApplication ? [] : Running?.Roots.SelectMany(SuspendedCode.Unobserved) ?? [];
 
-    /// <summary>Returns the exceptions of the application's tasks that nobody has awaited so far, also before crashes.</summary>
+    /// <summary>Returns the application's failed tasks that have not been awaited yet, across restarts.</summary>
     public IEnumerable<TaskFailure> UnawaitedFailures() =>
         _pastRuns.Append(Running).SelectMany(static run => run?.UnawaitedFailures() ?? []);
 
-    /// <summary>Completes an escape without a known method with the methods in which the programs wait.</summary>
+    /// <summary>If an escape's method is unknown, fills it in from where the programs are suspended.</summary>
     public Escape Locate(Escape escape) => escape.Method is not null
         ? escape
         : FindEscape() ?? escape with

@@ -38,7 +38,10 @@ internal sealed class ProgramLease
     /// <summary>Records the end, unless the lease has ended before.</summary>
     public void Close(LeaseEndReason reason) => _end ??= EndNow(reason);
 
-    /// <summary>Returns the end for an event that happens now. A paused program notices its deadline long after it has passed.</summary>
+    /// <summary>
+    /// Returns the end time and reason of a lease that is closed now. A fenced lease is backdated to its deadline, which a paused program
+    /// notices late.
+    /// </summary>
     private (TrueTime, LeaseEndReason) EndNow(LeaseEndReason reason) => _handle.EndReason == LeaseEndReason.Fenced
         ? (TrueTime.Later(Begun, TrueTime.Earlier(_computer.Clock.When(_handle.Deadline), _computer.World.Now)), LeaseEndReason.Fenced)
         : (_computer.World.Now, reason);

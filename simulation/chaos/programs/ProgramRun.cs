@@ -69,13 +69,13 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
     /// <summary>Calls a function of the test or the simulator in the middle of a step. It does not count as code of the program.</summary>
     public virtual T Outside<T>(Func<T> function) => function();
 
-    /// <summary>Asks an application to shut down, as SIGTERM does. A plain program has no way to hear that.</summary>
+    /// <summary>Asks an application to shut down, as SIGTERM does. Plain programs ignore it.</summary>
     public virtual void ShutDown() { }
 
     /// <summary>Resets the connections to other programs.</summary>
     public virtual void ResetConnections() { }
 
-    /// <summary>Frees what the garbage collector cannot, such as threads. It is called when the world has ended.</summary>
+    /// <summary>Frees unmanaged resources, such as threads, after the simulation has ended.</summary>
     public virtual void Release() { }
 
     protected override void Posted() => computer.HasMore();
@@ -90,7 +90,7 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
 
         public int Setting { get; private set; }
 
-        /// <summary>Whether Quorate's client has set it. The client and the program share one time provider.</summary>
+        /// <summary>Whether the timer belongs to Quorate's client rather than to the program. Both use the same time provider.</summary>
         public bool IsOfClient => callback.Target?.GetType().Assembly == typeof(QuorateSession).Assembly;
 
         public bool Change(TimeSpan dueTime, TimeSpan period)

@@ -10,7 +10,7 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
     public static string ConnectionString(int members) => string.Join(',', Enumerable.Range(1, members).Select(static id =>
         string.Create(CultureInfo.InvariantCulture, $"{Prefix}{id}:2181")));
 
-    /// <summary>Sets the transport of the clients that this thread creates without one.</summary>
+    /// <summary>Sets the default transport for clients created on this thread.</summary>
     public static void UseOnThisThread(ProgramTransport? transport) => SimulatedContext.SimulatedTransport = transport;
 
     internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
@@ -25,7 +25,8 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
         return new UnreachableLink();
     }
 
-    // This work cancels the tokens of ended leases. A real client does that on its own threads, and not behind the application's work.
+    // This work cancels the tokens of ended leases. It is urgent because a real client runs it on its own threads, without queuing behind
+    // the application's work.
     internal override void Run(IThreadPoolWorkItem work) =>
         life.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work, isUrgent: computer.RunsApplication);
 

@@ -29,7 +29,7 @@ internal class RunQueue(string name, WorldThread stage)
     /// <summary>Ends the queue. No queued or later continuation runs.</summary>
     public virtual void End() => IsOver = true;
 
-    /// <summary>Adds a continuation. An urgent one passes those that are not.</summary>
+    /// <summary>Queues a continuation. Urgent continuations run before all others.</summary>
     public void Post(SendOrPostCallback callback, object? state, bool isUrgent = false)
     {
         if (WorldThread.IsElsewhere)

@@ -157,8 +157,8 @@ internal static class SuspendedCode
         ValueOf(task, typeof(Task), "m_action") is Delegate && ValueOf(task, typeof(Task), "m_taskScheduler") == TaskScheduler.Default;
 
     /// <summary>
-    /// Returns whether a task comes from Task.Run with an asynchronous function. The task that Unwrap creates for a task of the simulation
-    /// does not check for cancellation.
+    /// Returns whether a task comes from Task.Run with an async delegate. Task.Run sets <c>_lookForOce</c> on its UnwrapPromise, whereas a
+    /// plain Unwrap inside the simulation does not.
     /// </summary>
     private static bool IsOfPool(Task task) => task.GetType().Name.StartsWith("UnwrapPromise", StringComparison.Ordinal)
         && ValueOf(task, null, "_lookForOce") is true;

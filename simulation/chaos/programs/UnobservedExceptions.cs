@@ -75,7 +75,8 @@ internal sealed class UnobservedExceptions : IDisposable
     }
 
     /// <summary>
-    /// Considers an exception. It does not count if it was not thrown in a method of the user, as in a client request that is not awaited.
+    /// Keeps the earliest unobserved exception. Ignores exceptions with no user method on their stack, such as a failed client request that
+    /// nobody awaits.
     /// </summary>
     private void Consider(Observation fault)
     {

@@ -23,7 +23,7 @@ internal sealed class UserCode(Assembly home, IReadOnlyCollection<Type> trusted)
         return type.IsGenericType ? type.GetGenericTypeDefinition() : type;
     }
 
-    /// <summary>Returns the assemblies that the build created from projects, by its dependency file; none without that file.</summary>
+    /// <summary>Returns the assemblies that the .deps.json files list as projects; empty if there is no such file.</summary>
     private static HashSet<string> Projects()
     {
         var found = new HashSet<string>(StringComparer.Ordinal);

@@ -9,7 +9,7 @@ internal sealed class WorldThread
 
     private Escape? _escape, _escapeOfDescription;
 
-    /// <summary>The managed id of the thread. It is another one while the world waits for a thread that it has lent its turn.</summary>
+    /// <summary>The managed id of the thread that may run simulated code. It changes while control is handed to a helper thread.</summary>
     public int Id { get; set; } = Environment.CurrentManagedThreadId;
 
     /// <summary>Whether the caller runs on another thread.</summary>
@@ -22,7 +22,10 @@ internal sealed class WorldThread
     public bool HasApplications { get; set; }
 
     /// <summary>The first escape detected in this world.</summary>
-    /// <remarks>A test of applications uses their libraries too, such as EF Core, which clean up on the thread pool.</remarks>
+    /// <remarks>
+    /// With applications, escapes from the test's own code are ignored, because it may use libraries such as EF Core that clean up on the
+    /// thread pool.
+    /// </remarks>
     public Escape? Escape => Volatile.Read(ref _escape) ?? (HasApplications ? null : Volatile.Read(ref _escapeOfDescription));
 
     /// <summary>Whether the run has ended, so that later escapes are ignored.</summary>
@@ -34,10 +37,10 @@ internal sealed class WorldThread
     /// <summary>Records code that runs on another thread or returns from one. It can be called on any thread.</summary>
     public void Escaped(Escape escape) => Record(ref _escape, escape);
 
-    /// <summary>Records work that the code describing the world has left to another thread. It can be called on any thread.</summary>
+    /// <summary>Records that the test's own code has escaped to another thread. It can be called on any thread.</summary>
     public void DescriptionEscaped(Escape escape) => Record(ref _escapeOfDescription, escape);
 
-    /// <summary>Waits a short time until code on another thread does something that reveals its method.</summary>
+    /// <summary>Waits briefly for the escaped code to reveal its method name, for the report.</summary>
     public void AwaitName() => SpinWait.SpinUntil(() => Escape is not { Method: null }, NameTimeout);
 
     /// <summary>

@@ -5,7 +5,7 @@ internal sealed class FailureSummary
 {
     private const int FaultsMax = 3, SuccessorsMax = 2, RecentMax = 4, EarlierActsMax = 3, LinesMax = 2;
 
-    /// <summary>An action that takes less time is told in one line.</summary>
+    /// <summary>An action delayed by less than this is shown as one line, without a separate line for sending it.</summary>
     private static readonly TimeSpan NotableDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long after its end a fault can still cause an event, by a timeout or an expired session.</summary>
@@ -51,7 +51,7 @@ internal sealed class FailureSummary
             return resource.Violations.Find(found => found.Name == Violation.Checker);
         if (Timeline.Broken is null || Timeline.BreakingAct is not null)
             return null;
-        // A requirement of the user is checked long after its cause, which is likely an action that a former holder got accepted.
+        // A user-defined requirement is checked long after it broke. The likely cause is an accepted action from a stale lock holder.
         var first = Timeline.Resources.SelectMany(static any => any.Violations).MinBy(static found => found.At);
         return first is { Act.IsAccepted: true } ? first : null;
     }
@@ -76,7 +76,7 @@ internal sealed class FailureSummary
         return Mentions() is [.., var line] ? Near(line) : Recent();
     }
 
-    /// <summary>Returns the first and the last log lines that name the subject of a requirement of the user.</summary>
+    /// <summary>Returns the first and last log lines that mention the <see cref="Subject"/> of a failed user-defined requirement.</summary>
     private List<LoggedLine> Mentions()
     {
         if (Timeline.Broken is not { Resource: null })
@@ -85,16 +85,18 @@ internal sealed class FailureSummary
         return [.. lines.Take(LinesMax).Union(lines.TakeLast(LinesMax))];
     }
 
-    /// <summary>Returns the faults and log lines around the last trace of something that is lost.</summary>
+    /// <summary>Returns the faults and log lines around the last log line that mentions the subject.</summary>
     private IEnumerable<TimelineEvent> Near(LoggedLine last) =>
         FaultsAround([last.Who], since: last.At, until: last.At + Aftermath).Concat(Lines([last.Who], since: last.At, near: last.At));
 
-    /// <summary>Returns the faults that can have caused something in a period, preferably those of some computers.</summary>
+    /// <summary>Returns the faults that may have had an effect in a period, preferring faults on the given machines.</summary>
     private IEnumerable<TimelineEvent> FaultsAround(IReadOnlyList<string> computers, TrueTime since, TrueTime until) => Timeline.Faults
         .Where(fault => fault.Begun <= until && fault.Ended >= since + -Aftermath)
         .OrderBy(fault => Timeline.LanesOf(fault).Intersect(computers).Any()).TakeLast(FaultsMax).Select(Timeline.Describe);
 
-    /// <summary>Returns an action, those before it on its resource or with its subject, and their leases, faults and log lines.</summary>
+    /// <summary>
+    /// Returns an action, earlier actions on the same resource or about the failure's subject, and their leases, faults and log lines.
+    /// </summary>
     /// <param name="last">The action.</param>
     /// <param name="until">The time after which faults no longer matter.</param>
     /// <param name="earlierMax">The number of earlier actions of each of the two kinds.</param>
@@ -107,7 +109,7 @@ internal sealed class FailureSummary
         var since = acts.Select(static act => act.Sent).Concat(mentions.Select(static line => line.At)).Min();
         var computers = acts.Select(static act => act.Who).Union(mentions.Select(static line => line.Who)).ToList();
         var leases = acts.Select(Timeline.LeaseOf).OfType<Programs.ProgramLease>().Select(Timeline.Describe).ToList();
-        // Events of the same time keep this order, so a lease encloses what was done under it.
+        // Simultaneous events keep this order, so actions appear between the start and the end of their lease.
         return
         [
             .. FaultsAround(computers, since, until),
@@ -119,7 +121,7 @@ internal sealed class FailureSummary
         ];
     }
 
-    /// <summary>Returns what the holder of an action's lease logged before its first action. That often says where it continues.</summary>
+    /// <summary>Returns the lines that a lease holder logged before its first action. They often show where it resumed the work.</summary>
     private IEnumerable<TimelineEvent> FirstLinesUnderLease(TimedAct act)
     {
         if (Timeline.LeaseOf(act) is not { } lease)
@@ -140,7 +142,9 @@ internal sealed class FailureSummary
         return known.Intersect(chosen).Select(Timeline.Describe);
     }
 
-    /// <summary>Returns how a program got its token, what disturbed it, who came after it, and its stale action.</summary>
+    /// <summary>
+    /// Returns the events that explain a stale action: the holder's lease, the faults, its successors, and the action itself.
+    /// </summary>
     private List<TimelineEvent> Around(TimedAct stale)
     {
         var acts = Timeline.Acts.Where(act => act.Resource == stale.Resource && act.Sent <= Moment).ToList();

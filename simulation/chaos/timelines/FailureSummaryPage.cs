@@ -2,7 +2,7 @@ using static System.Net.WebUtility;
 
 namespace Quorate.Simulation.Timelines;
 
-/// <summary>The HTML page of a failed chaos test: its story and a picture of it. All other details are folded away.</summary>
+/// <summary>The HTML page of a failed chaos test: its key events and their timeline. All other details are collapsed.</summary>
 internal static class FailureSummaryPage
 {
     /// <summary>Returns the page.</summary>

@@ -3,7 +3,7 @@ using static System.Net.WebUtility;
 
 namespace Quorate.Simulation.Timelines;
 
-/// <summary>The SVG picture of a story. Time runs to the right. Leases are bars, actions are marks, and faults are shaded.</summary>
+/// <summary>The SVG timeline of a failure. Time runs to the right. Leases are bars, actions are marks, and faults are shaded.</summary>
 internal sealed class FailureSummaryPicture
 {
     private const int Width = 1000, Left = 130, Top = 28, BarHeight = 22, LaneSpace = 66, NumberWidth = 22, RowsMax = 4;

@@ -1,14 +1,14 @@
 namespace Quorate.Simulation.Timelines;
 
 /// <summary>
-/// What a finding is about, such as "a7f3" in "Payment a7f3 is stored 2 times." It only chooses the events that a story shows: the user
-/// writes the finding, the actions and the log, and names a thing in the same way in all of them.
+/// The identifier that a failure message is about, such as "a7f3" in "Payment a7f3 is stored 2 times." This heuristic only selects the
+/// events to report. It assumes that the user's failure message, action descriptions and log lines use the same identifier.
 /// </summary>
 internal sealed class Subject
 {
     private readonly string? _word;
 
-    /// <summary>Takes the word with a digit that the fewest texts mention, because that is most likely an id.</summary>
+    /// <summary>Picks the rarest word that contains a digit, because it is most likely an id.</summary>
     public Subject(string finding, IEnumerable<string> texts)
     {
         var candidates = Words(finding).Where(static word => word.Any(char.IsAsciiDigit)).ToList();

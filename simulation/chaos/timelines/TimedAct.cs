@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Timelines;
 
-/// <summary>An action from the decision of its program to its arrival at the resource.</summary>
+/// <summary>An action on a resource, with its send and arrival times.</summary>
 internal sealed record TimedAct(string Resource, string Who, long? Token, bool MayAct, string What, TrueTime Sent, bool IsDelayed)
 {
     /// <summary>When the action arrived; <see cref="TrueTime.Never"/> while it is on its way.</summary>
@@ -11,10 +11,10 @@ internal sealed record TimedAct(string Resource, string Who, long? Token, bool M
     /// <summary>Whether the action was lost on its way. Then <see cref="Arrived"/> says when it would have arrived.</summary>
     public bool IsLost { get; set; }
 
-    /// <summary>Whether the action explains no other action, as the rollback of a transaction does not.</summary>
+    /// <summary>Whether the action is omitted as context for other actions in a report, such as a transaction rollback.</summary>
     public bool IsRoutine { get; set; }
 
-    /// <summary>The end of the sentence about the arrival, such as the reason for a refusal.</summary>
+    /// <summary>Text appended to the report's line about the arrival, such as the reason for a rejection.</summary>
     public string Remark { get; set; } = "";
 }
 

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Live;
 
 /// <summary>
-/// The actions on a resource as numbered items of work, such as invoices. A new holder continues after the last accepted item, and then
-/// counts by itself. So two holders at once do the same items.
+/// Presents the actions on a resource as numbered work items, such as invoices. A new holder resumes after the last accepted item, and then
+/// counts locally, so two simultaneous holders produce duplicates.
 /// </summary>
 internal sealed class Ledger(World world, FencedResource resource)
 {

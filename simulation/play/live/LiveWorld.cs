@@ -47,8 +47,8 @@ internal sealed class LiveWorld
     }
 
     /// <summary>
-    /// Ends the active faults that match, each in about a millisecond of true time. Faults that fix their end when they begin are left
-    /// alone (pause, clog, hold), and so are those that can begin late (crash, and kill with a cue).
+    /// Ends the matching active faults, which takes about a simulated millisecond each. Skips faults whose end time is fixed when they
+    /// begin (pause, clog, hold), and faults whose start can be deferred (crash, and kill with a cue).
     /// </summary>
     public void End(Func<Fault, bool> matches)
     {

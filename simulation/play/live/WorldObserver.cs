@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Live;
 
-/// <summary>A world together with what its snapshots need: its newest messages and its ledgers.</summary>
+/// <summary>Takes snapshots of a world for display, and tracks the recent messages and ledgers that they show.</summary>
 internal sealed class WorldObserver
 {
     private const int CallsShown = 10, PingXid = -2;
@@ -130,7 +130,7 @@ internal sealed class WorldObserver
         return xid == PingXid ? MessageKind.Heartbeat : xid == Notification.Xid ? MessageKind.Notification : MessageKind.Data;
     }
 
-    /// <summary>The receiver of a leader's list of sessions. That list has no connections and no paths.</summary>
+    /// <summary>Collects the deadlines from the leader's session listing, which contains no connections or paths.</summary>
     private sealed class SessionDeadlines : IAdminListing
     {
         public Dictionary<long, Instant> Deadlines { get; } = [];

@@ -26,7 +26,7 @@ internal sealed record WorldSnapshot(
 /// <param name="CutFrom">The nodes from which the computer is cut off in at least one direction.</param>
 internal sealed record MachineView(int Node, string Kind, Activity Activity, int[] CutFrom)
 {
-    /// <summary>The kind of members.</summary>
+    /// <summary>The <c>Kind</c> of a cluster member.</summary>
     public const string Member = "member";
 
     /// <summary>The node of the member that a client uses or tries to reach.</summary>
@@ -58,7 +58,7 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
     public CallView[]? Calls { get; init; }
 }
 
-/// <summary>A call of the instance at a node.</summary>
+/// <summary>A call to the service instance on a node.</summary>
 internal sealed record CallView(int At, int Node, bool IsAnswered);
 
 /// <summary>A znode, with the session that owns it if it is ephemeral.</summary>
@@ -73,7 +73,9 @@ internal enum MessageKind { Heartbeat, Data, Notification, Vote }
 /// <summary>A message between two nodes. It has no time of arrival if it is lost, or held up by a cut.</summary>
 internal sealed record MessageView(int From, int To, MessageKind Kind, int Sent, int? Arrives);
 
-/// <summary>The totals of a <see cref="Ledger"/> and its newest entries, oldest first. The last duplicate or refusal stays.</summary>
+/// <summary>
+/// A <see cref="Ledger"/>'s totals and newest entries, oldest first. The latest duplicate or rejected entry is always included.
+/// </summary>
 internal sealed record LedgerView(string Name, int Duplicates, int Refusals, LedgerEntry[] Entries);
 
 /// <summary>What became of an item of work.</summary>

@@ -11,10 +11,10 @@ internal sealed class Playthrough
     /// <summary>The true time between two frames. Each message is in exactly one frame.</summary>
     public static readonly TimeSpan FrameTime = WorldSnapshot.MessageWindow;
 
-    /// <summary>The least number of frames for which a story watches, so that the player can read its sentence.</summary>
+    /// <summary>The minimum number of frames after a move before the story advances, so that the player can read the caption.</summary>
     private const int ReadingFrames = 50;
 
-    /// <summary>The text for the proposed move. Links with it stay valid when another version elects other leaders.</summary>
+    /// <summary>The alias for the proposed move. Links that use it stay valid even if another version elects different leaders.</summary>
     private const string Proposed = "next";
 
     private readonly Story _story;

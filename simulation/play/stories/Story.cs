@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Stories;
 internal sealed record Story(string Name, string Scenario, IReadOnlyList<StoryStep> Steps);
 
 /// <summary>A move that a story proposes, and the result for which it then waits.</summary>
-/// <param name="Name">The name under which the page finds its sentences.</param>
+/// <param name="Name">The key under which the page looks up the step's captions.</param>
 /// <param name="Propose">Returns the move.</param>
 /// <param name="IsDone">Returns whether the result is there. It also gets the nodes of the move.</param>
 internal sealed record StoryStep(string Name, Func<WorldSnapshot, Move> Propose, Func<WorldSnapshot, int[], bool> IsDone);

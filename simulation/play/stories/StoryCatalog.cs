@@ -2,11 +2,11 @@ using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Stories;
 
-/// <summary>The stories of quorate play. A step ends only when the world shows what the page says next.</summary>
+/// <summary>The stories of quorate play. A step ends only when the simulated state matches the page's next caption.</summary>
 /// <remarks>The seeds were chosen for the picture: the connections of the clients do not cross at the start.</remarks>
 internal static class StoryCatalog
 {
-    /// <summary>A network slow enough to watch, and members that start again however often their disk was full.</summary>
+    /// <summary>Shared settings: a network slow enough to watch, and practically unlimited restarts for members with full disks.</summary>
     private const string Common = """
         settings heartbeat=400ms electionTimeout=1200ms
         network floor=60ms tail=3ms

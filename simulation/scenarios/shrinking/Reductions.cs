@@ -11,7 +11,9 @@ internal static class Reductions
     /// </summary>
     private const int SeedsTried = 4;
 
-    /// <summary>Removes ranges of faults: for each range of a length from a position on, the result has a scenario without it.</summary>
+    /// <summary>
+    /// Splits the faults from the given index on into chunks of the given length, and returns a candidate without each chunk.
+    /// </summary>
     public static List<Scenario> WithoutFaults(Scenario scenario, int from, int length)
     {
         var candidates = new List<Scenario>();
@@ -112,7 +114,7 @@ internal static class Reductions
     {
         var (network, disk) = (scenario.Network with { Tail = default }, scenario.Disk with { Tail = default, Stalls = 0 });
         var steady = scenario with { Network = network, Disk = disk, Drift = 0, TimerLateness = default };
-        // Other seeds are tried only if the scenario itself changes, since there is no end of seeds.
+        // Try other seeds only if the scenario itself changes. Otherwise shrinking could keep changing the seed forever.
         var others = ScenarioText.Print(steady) == ScenarioText.Print(scenario) ? [] : Reseeded(steady);
         return [.. others, scenario with { Network = network }, scenario with { Disk = disk }, scenario with { Drift = 0 },
             scenario with { TimerLateness = default }];
@@ -177,7 +179,9 @@ internal static class Reductions
             : target.Number == gone ? null : FaultTarget.Client(target.Number - 1)),
     };
 
-    /// <summary>Changes the number of members. Voters keep the lowest ids, observers follow, and removed members lose faults.</summary>
+    /// <summary>
+    /// Changes the member count. Voters keep the lowest ids, observers follow, and faults on removed members are dropped.
+    /// </summary>
     private static Scenario WithMembers(Scenario scenario, int members, int observers)
     {
         var core = scenario.Core.Where(id => id.Value <= members).ToList();

@@ -35,7 +35,8 @@ internal sealed class Shrinker(
             Step("up to the violation", EndAtViolation);
             Step("expectations", DropExpectations);
             Step("faults", DropFaults);
-            // A user's requirements may rest on any computer, member, setting or limit. Without it, correct code would fail too.
+            // Do not shrink a user's setup. Its requirements may depend on any machine, member, setting or limit, so even correct code
+            // could fail without them.
             if (!Scenario.HasPrograms)
                 ReduceWorld();
             Step("durations", () => TakeAll(Reductions.Shorter));

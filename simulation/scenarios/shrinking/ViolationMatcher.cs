@@ -2,8 +2,8 @@ namespace Quorate.Simulation.Shrinking;
 
 /// <summary>
 /// Decides whether two violations are the same: they have the same checker and the same text except for names and numbers. A reduced
-/// scenario may have a different violation, which says nothing about the original one. Of a liveness failure, only the wait
-/// that it goes back to counts.
+/// scenario may have a different violation, which says nothing about the original one. For a liveness failure, only the description of the
+/// underlying wait is compared.
 /// </summary>
 internal sealed class ViolationMatcher(Violation violation)
 {
