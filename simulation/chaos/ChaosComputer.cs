@@ -66,11 +66,11 @@ public sealed class ChaosComputer
     public QuorateOptions Options(ChaosEnsemble ensemble)
     {
         ArgumentNullException.ThrowIfNull(ensemble);
-        var life = Started.Running ?? throw new InvalidOperationException($"{Name} is off.");
+        var process = Started.Running ?? throw new InvalidOperationException($"{Name} is off.");
         return new()
         {
             ConnectionString = ensemble.ConnectionString,
-            Transport = new ProgramTransport(Started, life),
+            Transport = new ProgramTransport(Started, process),
             Seed = Started.Draw(),
         };
     }

@@ -11,13 +11,13 @@ internal sealed record LockWorkload
     public required string Queue { get; init; }
 
     /// <summary>The lock modes. Each time that the client joins, it draws one of them.</summary>
-    public required IReadOnlyList<(LockMode Discipline, LockSharing Grip)> Modes { get; init; }
+    public required IReadOnlyList<(LockMode Mode, LockSharing Sharing)> Modes { get; init; }
 
     /// <summary>The sibling of the queue znode that lock holders update with guarded writes.</summary>
     public string GuardedPath => $"{Queue}-done";
 
     /// <summary>Whether the lock admits only one writer at a time.</summary>
-    public bool HasOneWriter => Modes.All(static pair => pair.Grip != LockSharing.Counted);
+    public bool HasOneWriter => Modes.All(static pair => pair.Sharing != LockSharing.Counted);
 
     public bool HasResource => Acts > 0;
 

@@ -8,7 +8,7 @@ namespace Quorate.Simulation.Programs;
 /// discarded, its connections end, and its programs start again.
 /// </summary>
 internal class ProgramComputer(
-    World world, string name, int node, int number, DriftingClock clock, WorldThread stage, IReadOnlyList<Func<Task>> programs)
+    World world, string name, int node, int number, DriftingClock clock, WorldThread thread, IReadOnlyList<Func<Task>> programs)
     : ClientComputer(world, name, node, clock)
 {
     /// <summary>The tags for program steps and resource actions in the run's digest.</summary>
@@ -40,7 +40,7 @@ internal class ProgramComputer(
     private RandomStream _seeds = new(world.Seed, "program " + name);
     private uint _startedProcess;
 
-    public WorldThread WorldThread { get; } = stage;
+    public WorldThread WorldThread { get; } = thread;
 
     /// <summary>Creates the process of an application, for which .NET itself is simulated; null for plain programs.</summary>
     public Func<ProgramComputer, ProgramRun>? NewApplication { get; init; }
@@ -184,8 +184,8 @@ internal class ProgramComputer(
     public void Release()
     {
         StopPrograms();
-        foreach (var life in _pastRuns)
-            life.Release();
+        foreach (var process in _pastRuns)
+            process.Release();
     }
 
     public override void ResetOtherConnections() => Running?.ResetConnections();
@@ -200,10 +200,10 @@ internal class ProgramComputer(
     {
         foreach (var lease in Leases)
             lease.Close(LeaseEndReason.None);
-        if (Running is { } life)
+        if (Running is { } process)
         {
-            life.End();
-            _pastRuns.Add(life);
+            process.End();
+            _pastRuns.Add(process);
         }
         Running = null;
         foreach (var tap in _taps)
@@ -213,11 +213,11 @@ internal class ProgramComputer(
 
     protected override TimeSpan Process(in ClockReading now)
     {
-        var (life, instant, steps) = (Running!, now.Instant, 0);
+        var (process, instant, steps) = (Running!, now.Instant, 0);
         WorldThread.Current = this;
         try
         {
-            life.Enter(() => steps = RunTurn(life, instant));
+            process.Enter(() => steps = RunTurn(process, instant));
         }
         catch (Exception problem)
         {
@@ -232,31 +232,31 @@ internal class ProgramComputer(
         return World.Scenario.BatchTime + World.Scenario.InputTime * steps;
     }
 
-    private int RunTurn(ProgramRun life, Instant now)
+    private int RunTurn(ProgramRun process, Instant now)
     {
         if (_startedProcess != ProcessNumber)
         {
             _startedProcess = ProcessNumber;
             foreach (var program in Programs)
-                _ = RunProgram(life, program);
+                _ = RunProgram(process, program);
         }
         var wasPaused = PausedUntil > _lastTurn && PausedUntil <= World.Now;
         _lastTurn = World.Now;
-        return wasPaused && _wakesBeforeClient ? RunWithoutClient(life, now) : RunWithClient(life, now);
+        return wasPaused && _wakesBeforeClient ? RunWithoutClient(process, now) : RunWithClient(process, now);
     }
 
-    private int RunWithoutClient(ProgramRun life, Instant now)
+    private int RunWithoutClient(ProgramRun process, Instant now)
     {
         if (KeepsLog && Leases.Exists(static lease => lease.HasEndedUnnoticed))
             AddToStory("woke up before its cancellation token fired; only MayAct showed that its lease had ended", isWarning: true);
-        life.FireDueOfProgram(now);
+        process.FireDueOfProgram(now);
         var steps = 0;
-        while (steps < World.Scenario.BatchInputs && life.RunNextOrdinary())
+        while (steps < World.Scenario.BatchInputs && process.RunNextOrdinary())
             steps++;
         return steps;
     }
 
-    private int RunWithClient(ProgramRun life, Instant now)
+    private int RunWithClient(ProgramRun process, Instant now)
     {
         var steps = 0;
         for (; steps < World.Scenario.BatchInputs && TryDequeue(out var message); steps++)
@@ -264,8 +264,8 @@ internal class ProgramComputer(
             Take(message);
             World.Pool.Return(message.Bytes);
         }
-        life.FireDue(now);
-        while (steps < World.Scenario.BatchInputs && life.RunNext())
+        process.FireDue(now);
+        while (steps < World.Scenario.BatchInputs && process.RunNext())
             steps++;
         return steps;
     }
@@ -274,14 +274,14 @@ internal class ProgramComputer(
     /// Runs a program while the computer is on. If it ends because of a lost connection, session or lease, it starts again, as under a
     /// supervisor. Any other exception fails the run.
     /// </summary>
-    private async Task RunProgram(ProgramRun life, Func<Task> program)
+    private async Task RunProgram(ProgramRun process, Func<Task> program)
     {
         while (true)
         {
             try
             {
-                var root = life.Begin(program);
-                life.Roots.Add(root);
+                var root = process.Begin(program);
+                process.Roots.Add(root);
                 await root;
                 return;
             }
@@ -294,7 +294,7 @@ internal class ProgramComputer(
                 Fail(problem);
                 return;
             }
-            life.Roots.RemoveAll(static root => root.IsCompleted);
+            process.Roots.RemoveAll(static root => root.IsCompleted);
             await Task.Delay(RestartPause, Time);
         }
     }

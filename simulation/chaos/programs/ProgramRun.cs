@@ -83,7 +83,7 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
     private void Set(Timer timer, TimeSpan due) => _timers.Enqueue((timer, timer.Setting), ((computer.Now.Instant + due).Ticks, ++_set));
 
     /// <summary>A timer of a program. Changing it cancels the earlier setting.</summary>
-    private sealed class Timer(ProgramRun life, TimerCallback callback, object? state) : ITimer
+    private sealed class Timer(ProgramRun process, TimerCallback callback, object? state) : ITimer
     {
         private readonly ExecutionContext? _context = ExecutionContext.Capture();
         private TimeSpan _period;
@@ -95,11 +95,11 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            life.WorldThread.RequireWorldThread(life.Name);
+            process.WorldThread.RequireWorldThread(process.Name);
             Setting++;
             _period = period;
             if (dueTime >= TimeSpan.Zero)
-                life.Set(this, dueTime);
+                process.Set(this, dueTime);
             return true;
         }
 
@@ -107,7 +107,7 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
         {
             Setting++;
             if (_period > TimeSpan.Zero)
-                life.Set(this, _period);
+                process.Set(this, _period);
             if (_context is null)
                 callback(state);
             else

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Programs;
 
 /// <summary>Connects a <see cref="QuorateSession"/> to the members of its simulated world. The host <c>member-2</c> is member 2.</summary>
-internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life) : ClientTransport
+internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun process) : ClientTransport
 {
     private const string Prefix = "member-";
 
@@ -15,20 +15,20 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
 
     internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
-        life.WorldThread.RequireWorldThread(life.Name);
+        process.WorldThread.RequireWorldThread(process.Name);
         if (server.Host.StartsWith(Prefix, StringComparison.Ordinal)
             && int.TryParse(server.Host.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             && id >= 1 && id <= computer.World.Members.Length)
             return computer.Connect(computer.World.Members[id - 1], owner);
         var reason = $"{server.Host} does not exist in this world; its members are {Prefix}1 to {Prefix}{computer.World.Members.Length}";
-        life.Post(_ => owner.Closed(reason), null);
+        process.Post(_ => owner.Closed(reason), null);
         return new UnreachableLink();
     }
 
     // This work cancels the tokens of ended leases. It is urgent because a real client runs it on its own threads, without queuing behind
     // the application's work.
     internal override void Run(IThreadPoolWorkItem work) =>
-        life.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work, isUrgent: computer.RunsApplication);
+        process.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work, isUrgent: computer.RunsApplication);
 
     internal override void Acquired(LeaseKind kind, string path, ContenderHandle lease) =>
         computer.Leases.Add(new(computer, kind, path, lease));

@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Programs;
 /// SynchronizationContext and the TaskScheduler of the code.
 /// </summary>
 /// <remarks>After the queue has ended, no continuation runs any more. The code never continues, as on a computer that lost power.</remarks>
-internal class RunQueue(string name, WorldThread stage)
+internal class RunQueue(string name, WorldThread thread)
 {
     /// <summary>Flows with the execution context of the code. If it appears on another thread, code has left the simulation.</summary>
     private static readonly AsyncLocal<RunQueue?> Origin = new(Moved);
@@ -14,7 +14,7 @@ internal class RunQueue(string name, WorldThread stage)
 
     public string Name { get; } = name;
 
-    public WorldThread WorldThread { get; } = stage;
+    public WorldThread WorldThread { get; } = thread;
 
     /// <summary>The id of the simulated process that runs the code.</summary>
     protected virtual int ProcessId => 0;
@@ -100,12 +100,12 @@ internal class RunQueue(string name, WorldThread stage)
 
     private static void Moved(AsyncLocalValueChangedArgs<RunQueue?> change)
     {
-        if (change is not { ThreadContextChanged: true, CurrentValue: { WorldThread: { IsOver: false, IsElsewhere: true } stage } queue })
+        if (change is not { ThreadContextChanged: true, CurrentValue: { WorldThread: { IsOver: false, IsElsewhere: true } thread } queue })
             return;
         if (queue is ProgramRun)
-            stage.Escaped(Escape.Here(queue.Name));
+            thread.Escaped(Escape.Here(queue.Name));
         else
-            stage.DescriptionEscaped(Escape.Here(queue.Name));
+            thread.DescriptionEscaped(Escape.Here(queue.Name));
     }
 
     /// <summary>
