@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>A violation: the checker that reported it, its description and the true time.</summary>
 internal sealed record Violation(string Checker, string Text, TrueTime At)
 {
-    /// <summary>The wait that a liveness failure goes back to, or null.</summary>
+    /// <summary>For a liveness violation, the stalled wait that caused it; otherwise null.</summary>
     public Wait? Wait { get; init; }
 }
 
@@ -46,7 +46,7 @@ internal abstract class Checker
     /// <summary>Called in place of <see cref="Applied"/> for a transaction of ZooKeeper.</summary>
     public virtual void Imported(ServerId member, LogIndex index, Zxid zxid, Digest digest) { }
 
-    /// <summary>Called when a member has given up an imported state that was not the ensemble's, and is empty.</summary>
+    /// <summary>Called when a member has discarded an imported state that differed from the cluster's, and is now empty.</summary>
     public virtual void DiscardedImport(ServerId member) { }
 
     /// <summary>See <see cref="ITrace.Installed"/>.</summary>
@@ -64,13 +64,13 @@ internal abstract class Checker
     /// <summary>Called once per second of true time, for checks of the current state.</summary>
     public virtual void Inspect(TrueTime now) { }
 
-    /// <summary>Called at the end of a calm that the healed phase may follow, for checks that this phase could make pass.</summary>
+    /// <summary>Called at the end of the calm phase, to catch violations that a subsequent healed phase would hide.</summary>
     public virtual void CalmEnding(TrueTime now) { }
 
     /// <summary>Called at the end of the run, for final checks.</summary>
     public virtual void RunEnding(TrueTime now) { }
 
-    /// <summary>Receives the checker when it reports a violation, and the wait that the violation goes back to.</summary>
+    /// <summary>The callback for a violation. It receives this checker and the stalled wait that caused the violation, if any.</summary>
     internal Action<Checker, Wait?>? Reported { get; set; }
 
     /// <summary>Reports a violation. Only the first one counts.</summary>

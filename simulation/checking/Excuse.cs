@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>A reason for which a run is not checked for a property, with the share of seeds that it is recorded to excuse.</summary>
+/// <summary>A reason to exempt a run from one check, with the share of seeds to which it normally applies.</summary>
 /// <param name="Explanation">What happened and what was still checked, in lines for a reader who does not know the simulator.</param>
 /// <param name="RecordedShare">The average share of seeds, from 0 to 1. A short campaign can be far above it.</param>
 internal sealed record ExcuseReason(string Explanation, double RecordedShare)
@@ -12,7 +12,7 @@ internal sealed record ExcuseReason(string Explanation, double RecordedShare)
         Every reply was still checked against the model, and all other checks ran.
         """, 0.0005);
 
-    /// <summary>Returns whether so many excused runs are far above the recorded share. Chance alone explains a few.</summary>
+    /// <summary>Returns whether far more runs were excused than the recorded share predicts, with a margin for chance.</summary>
     public bool IsTooFrequent(ulong excused, ulong runs) => excused > 5 + 4 * RecordedShare * runs;
 
     private static string BeyondSurvival(string write) => $"""

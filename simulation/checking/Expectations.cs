@@ -68,7 +68,7 @@ internal sealed class Expectations(World world) : Checker
         _missed = world.Scenario.Expectations.Select(Miss).FirstOrDefault(static text => text is not null);
     }
 
-    /// <summary>Reports a miss only now, because a violated property says more.</summary>
+    /// <summary>Reports an unmet expectation only at the end of the run, because any real violation is more informative.</summary>
     public override void RunEnding(TrueTime now)
     {
         if (world.Checkers.Violation is not null)

@@ -19,7 +19,7 @@ internal abstract class MemberChecker : Checker
     /// <summary>Called when a member has ended a batch, after <see cref="Stepped"/>.</summary>
     public virtual void BatchEnded(MemberComputer member) { }
 
-    /// <summary>Called when a server has read its disk and takes part.</summary>
+    /// <summary>Called when a server has finished recovering from its disk.</summary>
     public virtual void Recovered(MemberComputer member) { }
 
     /// <summary>Called when a member sends a frame to another member.</summary>

@@ -7,10 +7,10 @@ internal sealed class BoundedLog<T>(int most, bool isNewest)
 {
     private readonly Queue<(TrueTime At, T Item)> _items = new();
 
-    /// <summary>The time from which on no item is missing.</summary>
+    /// <summary>The start of the period in which no item was dropped.</summary>
     public TrueTime Since { get; private set; } = TrueTime.Start;
 
-    /// <summary>The time up to which no item is missing.</summary>
+    /// <summary>The end of the period in which no item was dropped.</summary>
     public TrueTime Until { get; private set; } = TrueTime.Never;
 
     public IEnumerable<T> Items => _items.Select(static kept => kept.Item);

@@ -148,6 +148,8 @@ internal static class PeerText
             : "a confirmation";
     }
 
-    /// <summary>Returns the part of a number that counts since the last start of a member. The higher bits identify the start.</summary>
+    /// <summary>
+    /// Returns the low 40 bits of a report number, which count from the member's last start. The high bits identify that start.
+    /// </summary>
     public static ulong Ordinal(ulong number) => number & ((1UL << 40) - 1);
 }

@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Drawing;
 /// <param name="Leader">The leader, as far as the member knows.</param>
 internal sealed record RoleChange(int Node, TrueTime At, Role? Role, bool IsUp, Term Term, ServerId Leader);
 
-/// <summary>Entries that a member learnt at once to be committed, with the effects of the first ones.</summary>
+/// <summary>A range of entries that a member committed at the same instant, with descriptions of the first few.</summary>
 internal sealed record RecordedCommit(int Node, TrueTime At, LogIndex First)
 {
     public const int TextsMax = 8;
@@ -23,7 +23,7 @@ internal sealed record RecordedCommit(int Node, TrueTime At, LogIndex First)
 /// <summary>A write or flush on a member's disk.</summary>
 internal sealed record RecordedDiskRequest(int Node, TrueTime Begun, EffectKind Kind, DiskPlace Place, DiskTicket Ticket)
 {
-    /// <summary>When the request ended, or the server that sent it.</summary>
+    /// <summary>When the request completed, or when its server stopped if that came first.</summary>
     public TrueTime Ended { get; set; } = TrueTime.Never;
 
     /// <summary>The result, or null if the request has not ended or its server ended first.</summary>

@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Drawing;
 /// <param name="To">The node of the receiver.</param>
 /// <param name="Sent">When the message was sent.</param>
 /// <param name="Frames">The content.</param>
-/// <param name="Description">The description of a message without content, or what is needed to parse the content.</param>
+/// <param name="Description">The description of a message without content, or a marker that the content begins with a handshake.</param>
 /// <param name="Connection">The number of the client connection, or 0 between members.</param>
 internal sealed record RecordedMessage(int From, int To, TrueTime Sent, byte[] Frames, string? Description, ulong Connection)
 {

@@ -134,13 +134,13 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
             (long)seen.Timeout.TotalMilliseconds));
     }
 
-    /// <summary>Returns the lane of a client. The sessions of user code are numbered round by round across the computers.</summary>
+    /// <summary>Returns the lane of a client. The sessions of user code are numbered round-robin across the client machines.</summary>
     private int LaneOf(int client) => _world.Members.Length + (client - 1) % _world.Scenario.Clients.Count;
 
     /// <summary>Returns a time in microseconds, or −1 for never.</summary>
     private static long Micros(TrueTime at) => at == TrueTime.Never ? -1 : at.Ticks / TimeSpan.TicksPerMicrosecond;
 
-    /// <summary>Returns the index of a text.</summary>
+    /// <summary>Interns a string in the page's string table, and returns its index.</summary>
     private int Word(string text) => _words.TryAdd(text, _words.Count) ? _words.Count - 1 : _words[text];
 
     /// <summary>Returns the beginning of a long text.</summary>

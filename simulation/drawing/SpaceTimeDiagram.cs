@@ -5,22 +5,22 @@ namespace Quorate.Simulation.Drawing;
 /// The page contains its own explanations.
 /// </summary>
 /// <remarks>
-/// The scenario runs again with a <see cref="DiagramData"/>. After a violation, the diagram shows the messages before it, or those
-/// around the beginning of the wait that it goes back to. Otherwise it opens at a given time, the first takeover or the first fault.
+/// The scenario runs again with a <see cref="DiagramData"/>. After a violation, the diagram shows the messages before it, or those around
+/// the start of the stalled wait for a liveness violation. Otherwise it opens at a given time, the first takeover or the first fault.
 /// </remarks>
 internal static class SpaceTimeDiagram
 {
     /// <summary>How long before the first fault or takeover the diagram begins.</summary>
     private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long before the beginning of a wait it begins.</summary>
+    /// <summary>How long before the start of a stalled wait the diagram begins.</summary>
     private static readonly TimeSpan WaitLeadIn = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs a scenario and draws it.</summary>
     /// <param name="scenario">The scenario.</param>
     /// <param name="violation">The violation found in an earlier run, or null.</param>
     /// <param name="command">The command that repeats the run, for the head of the page.</param>
-    /// <param name="from">The time from which on to draw messages, or null to choose it automatically.</param>
+    /// <param name="from">The time at which to start drawing messages, or null to choose it automatically.</param>
     /// <returns>The page and the result of the run, which is the same as without the diagram.</returns>
     public static (string Page, Outcome Outcome) Draw(Scenario scenario, Violation? violation, string command, TimeSpan? from = null)
         => Draw(scenario, violation, command, diagramData => new World(scenario, diagramData: diagramData).Run(), from);

@@ -63,7 +63,7 @@ const blows = run.blows.map(([from, to, kind, text, whom, ways]) => {
   }
 }
 
-// Messages. A lost message ends on its way.
+// Messages. A lost message is drawn only up to the time of its loss.
 const flights = run.flights.map(([from, to, sent, arrives, lost, layer, copy, loss, text]) => ({
   from, to, sent, layer, copy: copy === 1, loss: word(loss), text: word(text), isLost: word(loss) !== '',
   arrives, until: Math.max(sent, Math.min(lost >= 0 ? lost : endOf(arrives), run.end)), isOpen: lost < 0 && (arrives < 0 || arrives > run.end),

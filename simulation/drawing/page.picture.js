@@ -64,7 +64,7 @@ function draw() {
   const inView = thing => thing.to >= view.from && thing.from <= view.to;
   const parts = [PATTERNS, drawGrid(), drawShades(blows.filter(inView)), drawLanes(stands.filter(inView)), drawSessions(inView)];
   const thinned = [];
-  // Texts get their space in the order of their weight, and are drawn above all other items.
+  // Labels claim space in order of importance, and are drawn above all other items.
   const room = new Room(), labels = drawLabels(inView, room);
   const works = drawWorks(thinned), operations = drawOperations(inView, thinned, room), flights = drawFlights(thinned, room);
   picture.innerHTML = [...parts, works, flights, operations, drawMarks(), drawBlows(blows.filter(inView)), labels, drawVerdict()].join('') + '<g id="glow"></g>';
@@ -191,7 +191,7 @@ function drawFlights(thinned, room) {
     const inset = toRight ? 9 : -9;
     const [x1, y1] = [laneX(flight.from) + inset, yOf(flight.sent)];
     const [x2full, y2full] = [laneX(flight.to) - inset, yOf(flight.arrives >= 0 ? flight.arrives : flight.until)];
-    // A message lost at once is a short line. One that was lost on its way, or had not arrived at the end of the run, ends there.
+    // A message lost immediately is a short line. One that was lost on its way, or had not arrived at the end of the run, ends there.
     let part = 1;
     if (flight.arrives < 0)
       part = 0.22;

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation;
 
 /// <summary>The failpoints of a member: the branches that faults have enabled, and the faults that wait for a failpoint.</summary>
-/// <remarks>Both outlive the servers of the member.</remarks>
+/// <remarks>Both persist across server restarts.</remarks>
 internal sealed class FailpointSwitches(MemberComputer member)
 {
     private readonly List<(Failpoint Point, Action Then)> _awaited = [];
@@ -14,7 +14,7 @@ internal sealed class FailpointSwitches(MemberComputer member)
 
     public bool IsAnyEnabled => _enabled != 0;
 
-    /// <summary>Enables a branch from the next batch on.</summary>
+    /// <summary>Enables a branch starting with the next batch.</summary>
     public void Enable(Failpoint branch)
     {
         _faults[(int)branch]++;

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>The kinds of faults in a scenario.</summary>
+/// <summary>The kinds of faults in a scenario. "The end" means the end of the fault's duration.</summary>
 internal enum FaultKind
 {
     /// <summary>Pauses a process.</summary>
@@ -47,7 +47,7 @@ internal enum FaultKind
     Hold,
     /// <summary>Asks the operator to change the role of the targets in the ensemble, in a single reconfig.</summary>
     Reconfig,
-    /// <summary>Makes a server take a correct branch of its code that is rare otherwise.</summary>
+    /// <summary>Enables a failpoint that forces a server to take a valid but rarely used code path.</summary>
     Enable,
     /// <summary>Makes reads and listings of files fail, at a rate per million. The files stay intact.</summary>
     FailReads,
@@ -63,25 +63,27 @@ internal enum FaultKind
     Downgrade,
     /// <summary>Makes a member ask the others for their releases, and commit the newest format version at the end.</summary>
     Commit,
-    /// <summary>Cuts a file short, deletes it, clears a part, flips a bit near its start, or puts another file in its place.</summary>
+    /// <summary>Truncates or deletes a file, zeroes its tail, flips a bit, or replaces it with another file.</summary>
     Tamper,
-    /// <summary>Gives a member any request of an operator, with the amount as its argument.</summary>
+    /// <summary>Sends an arbitrary operator request to a member, with the fault's amount as its argument.</summary>
     Ask,
     /// <summary>Makes a member go on following ZooKeeper, so that it takes over only at the end.</summary>
     Follow,
     /// <summary>Stops all writes and exports the state through the target. At the end a new ensemble begins with the export.</summary>
     Export,
-    /// <summary>Gives the links of the target to the receivers to the member of another ensemble that has the target's id.</summary>
+    /// <summary>Connects the receivers to a foreign cluster's member that has the target's id, instead of to the target.</summary>
     Stranger,
-    /// <summary>Restarts a member on the disk of the member of another ensemble that has its id, and on its own disk at the end.</summary>
+    /// <summary>
+    /// Restarts a member on the disk of a foreign cluster's member with the same id, and on its own disk when the fault ends.
+    /// </summary>
     Swap,
-    /// <summary>Makes a disk complete no flush until the end.</summary>
+    /// <summary>Blocks a disk's flushes until the fault ends.</summary>
     Stall,
-    /// <summary>Makes a disk complete no request for one kind of file until the end.</summary>
+    /// <summary>Blocks all disk requests for one kind of file until the fault ends.</summary>
     Hang,
     /// <summary>Resets the connections of a client, or those of all clients at a member, as a proxy does when it restarts.</summary>
     Reset,
-    /// <summary>Changes the file from which a server takes the wanted members.</summary>
+    /// <summary>Rewrites the configuration file that lists a server's desired members.</summary>
     Want,
     /// <summary>Cuts the power of a computer, and starts it with an empty disk, if the autopilot keeps a majority.</summary>
     NewDisk,
@@ -95,7 +97,9 @@ internal enum FaultKind
     Retransmit,
     /// <summary>Kills servers, and starts them at the end at new addresses, with new server lines.</summary>
     Move,
-    /// <summary>Moves servers, with lines that name only each other. Their former addresses now belong to the original cluster.</summary>
+    /// <summary>
+    /// Moves servers and configures them to list only each other. Their previous addresses belong to the original cluster.
+    /// </summary>
     Clone,
 }
 
@@ -140,9 +144,9 @@ internal enum FaultTargetKind
     FormerLeader,
     /// <summary>The running member with the lowest id that does not lead. The former leader is chosen only if there is no other.</summary>
     Follower,
-    /// <summary>All members that are not on the other side.</summary>
+    /// <summary>All members, except those on the other side of a link fault.</summary>
     Others,
-    /// <summary>All clients that are not on the other side.</summary>
+    /// <summary>All clients, except those on the other side of a link fault.</summary>
     Clients,
     /// <summary>The client that leads or holds a lock, if there is one. Leaders come first.</summary>
     Holder,
@@ -213,7 +217,7 @@ internal sealed record Fault
     /// <summary>What a crash does to unflushed writes.</summary>
     public CrashMode Mode { get; init; }
 
-    /// <summary>The servers in a changed file of members; none if the file is malformed.</summary>
+    /// <summary>The servers in the rewritten list of desired members; empty to simulate a malformed file.</summary>
     public IReadOnlyList<WantedLine> Wanted { get; init; } = [];
 
     /// <summary>The membership change of a reconfig.</summary>

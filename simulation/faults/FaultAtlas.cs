@@ -1,8 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Decides which members may suffer disk corruption, so that each entry stays intact on a majority of the voters. A core that then fails to
-/// come to rest is the fault of the ensemble. Where the effect of corruption cannot be known in advance, it looks afterwards for proof that
+/// Decides which members may suffer disk corruption, so that each entry stays intact on a majority of the voters. If the core still fails
+/// to converge, that is a server bug. Where the effect of corruption cannot be known in advance, this class looks afterwards for proof that
 /// committed data is lost.
 /// </summary>
 /// <remarks>
@@ -35,7 +35,9 @@ internal sealed class FaultAtlas(World world) : Checker
     /// <summary>Returns whether a corrupting fault may affect a member at all.</summary>
     public bool MayCorrupt(Fault fault, MemberComputer member) => fault.IsEffectKnown || (IsCoreIntact && !IsOfCore(member));
 
-    /// <summary>Returns whether corruption may have destroyed even the evidence of what a member has lost. Never in the core.</summary>
+    /// <summary>
+    /// Returns whether corruption may have left a member unable to tell which entries it lost. Never true for a core member.
+    /// </summary>
     public bool MayNotKnowLoss(MemberComputer member) => member.Disk.Corruption.HasHappened && !IsOfCore(member);
 
     /// <inheritdoc/>
@@ -78,7 +80,9 @@ internal sealed class FaultAtlas(World world) : Checker
         return durable.EntriesIn(file.Name.Number, sector).All(entry => IsMajority(elsewhere.Count(has => has(entry))));
     }
 
-    /// <summary>Returns whether an offset is that of one of two intact headers. Without both, a member may not know its loss.</summary>
+    /// <summary>
+    /// Returns whether an offset is one of two intact header copies. A member that loses both may not detect its data loss.
+    /// </summary>
     private static bool IsRedundantHeader(SimFile segment, int offset)
     {
         var preamble = SegmentPreamble.Read(segment.Flushed(), segment.Name.Number);
@@ -101,7 +105,7 @@ internal sealed class FaultAtlas(World world) : Checker
         member.Disk.Corruption.Detected();
     }
 
-    /// <summary>Looks on the disks of the members that can still come to rest for a loss.</summary>
+    /// <summary>Searches the disks of the reachable members for proof that corruption destroyed an entry that the cluster needs.</summary>
     public void FindLoss()
     {
         if (IsCoreIntact)
@@ -116,8 +120,8 @@ internal sealed class FaultAtlas(World world) : Checker
     }
 
     /// <summary>
-    /// Finds out whether each majority needs a member that had written an entry which no holder can supply now. The entry may have been
-    /// committed together with a member that is away or corrupt, so no leader may be elected without it.
+    /// Returns an excuse if every majority includes a corrupt member that lost an entry which no reachable member can supply. That entry
+    /// may have been committed with the help of an unreachable or corrupt member, so no leader may be elected without it.
     /// </summary>
     private Excuse? FindUndecided(List<MemberComputer> holders, List<MemberComputer> corrupt)
     {
@@ -129,7 +133,7 @@ internal sealed class FaultAtlas(World world) : Checker
                 + $"{waiting[0].Id}. No other reachable member can supply it, and they cannot tell whether it was committed.");
     }
 
-    /// <summary>Returns whether a member runs, and has an entry or the log of a later term in its place.</summary>
+    /// <summary>Returns whether a member is running, and has either the lost entry or a log from a later term that supersedes it.</summary>
     private static bool CanSupply(MemberComputer holder, LogPosition lost) =>
         holder.IsUp && HasEntry(holder)(DurableLog.Of(holder.Disk).Last is var last && last.Term > lost.Term ? last : lost);
 

@@ -14,7 +14,9 @@ internal sealed class Nemesis(World world) : IEventTarget
     private long _operatorRequests;                // requests to operators, and to servers that could carry them out
     private int _ended;                  // the faults before this position have ended or are skipped
 
-    /// <summary>The last time at which a fault was active. The graceful shutdown of an application impairs nothing else.</summary>
+    /// <summary>
+    /// The last time at which a fault was active. An application's graceful shutdown does not count, because it impairs nothing else.
+    /// </summary>
     public TrueTime LastFault { get => _active.Exists(static fault => fault is not null) ? world.Now : field; private set; }
 
     /// <summary>Whether any fault has begun.</summary>
@@ -96,7 +98,7 @@ internal sealed class Nemesis(World world) : IEventTarget
             Impair(fault, from, to);
         CheckEffect(number);
         if (fault.Kind == FaultKind.Rot)
-            _countsBefore[number] = null;   // rot takes effect at once or never; later rot has other causes
+            _countsBefore[number] = null;   // bit rot takes effect immediately or never; later rot is another fault's
         world.QuorumHealth.Update();
         if (!fault.Lasts)
             return;
@@ -104,7 +106,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         world.Events.Add(world.Now + fault.Duration, this, Ends, (ulong)number);
     }
 
-    /// <summary>Delays a crash that can lose data until a target has unflushed writes, for a while. Returns whether it waits.</summary>
+    /// <summary>Briefly postpones a crash until a target has unflushed writes to lose. Returns whether it was postponed.</summary>
     private bool WaitsForWrites(int number, List<int> targets)
     {
         if (world.Now - (TrueTime.Start + world.Scenario.Faults[number].At) > CrashWait)
@@ -127,8 +129,8 @@ internal sealed class Nemesis(World world) : IEventTarget
     }
 
     /// <summary>
-    /// Begins a fault that has waited. Links and disks fail at once, so that the effects of the present batch meet the fault. Other faults
-    /// occur at the same time, after all other events of that time.
+    /// Begins a fault whose trigger has fired. Link and disk faults begin immediately, so that they hit the current batch's effects. Other
+    /// faults are queued after the events already scheduled for this instant.
     /// </summary>
     private bool TryTrigger(int number, MemberComputer member)
     {

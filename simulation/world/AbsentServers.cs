@@ -1,8 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The servers that are down in the calm of a run with reconfigs. No scenario can know the membership by then, so a server returns as soon
-/// as the rest are no majority of a membership that a running server knows.
+/// The servers that stay down during the calm phase of a run with reconfigs. A scenario cannot predict the membership at that point, so a
+/// server is restarted as soon as any membership known to a running server needs it for a quorum.
 /// </summary>
 internal sealed class AbsentServers(World world)
 {
@@ -47,7 +47,7 @@ internal sealed class AbsentServers(World world)
 
     private bool IsNeeded(MemberComputer absent)
     {
-        // It takes all founders to found a cluster, also after a cutover, and the operator may have to add any server again.
+        // Bootstrapping a cluster after a cutover needs all initial members, and the operator may have to re-add any server.
         if (world.Scenario.HasCutovers || world.ReconfigQueue.IsRequired)
             return true;
         var known = world.Members.Where(HasData)

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>The computer of a simulated client: its clocks, its single connection, and the program, which each start creates.</summary>
+/// <summary>A simulated client's machine: its clocks, its single connection, and its program, which is recreated on each start.</summary>
 internal sealed class ActorComputer : ClientComputer, IActorPorts
 {
     /// <summary>The checkers order the connections of a session by number. The connections of a witness come after the owner's.</summary>
@@ -35,7 +35,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     /// <summary>The program, or null if it does not run.</summary>
     public IActor? Actor { get; private set; }
 
-    /// <summary>What the program believes now, or null if it does not run or does not tell.</summary>
+    /// <summary>The program's self-reported status, or null if it is not running or reports none.</summary>
     public ActorStatus? Status => Actor?.StatusAt(Clock.Read(World.Now).Instant);
 
     /// <summary>The files that the programs of this computer have written for its witness.</summary>

@@ -11,7 +11,7 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>The member at the other end of the newest connection, or null.</summary>
     public abstract MemberComputer? Server { get; }
 
-    /// <summary>The second process on this computer, which closes the sessions of the first when that is killed; or null.</summary>
+    /// <summary>The witness process on this machine, which closes the client's sessions when the client is killed; or null.</summary>
     public ClientComputer? Witness { get; set; }
 
     /// <summary>The connections that are open on at least one side.</summary>
@@ -29,7 +29,7 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>Resets the connections that do not lead to a member.</summary>
     public virtual void ResetOtherConnections() { }
 
-    /// <summary>Asks the program to exit gracefully, if it can be asked. It then starts again.</summary>
+    /// <summary>Asks the program to exit gracefully and restart, if it supports that.</summary>
     public virtual void ShutDown() { }
 
     /// <summary>Tells the client that the storm has ended.</summary>

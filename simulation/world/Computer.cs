@@ -54,7 +54,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     /// <summary>Whether all messages in the inbox arrived during a pause. A real host would have them in its sockets, unseen.</summary>
     protected bool IsInboxUnseen { get; set; }
 
-    /// <summary>The longest time that the messages in the inbox have needed, apart from pauses.</summary>
+    /// <summary>The longest estimated time to drain the inbox so far, excluding pauses.</summary>
     public TimeSpan LongestWait { get; private set; }
 
     public int InboxCount => _inbox.Count;
@@ -71,7 +71,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     /// <summary>Processes the inbox or a deadline. Returns how long that takes.</summary>
     protected abstract TimeSpan Process(in ClockReading now);
 
-    /// <summary>Returns whether a message passes the others in the inbox.</summary>
+    /// <summary>Returns whether a message may overtake others in the inbox.</summary>
     protected virtual bool HasPriority(in Message message) => false;
 
     public abstract void Start();
@@ -168,7 +168,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
         return true;
     }
 
-    /// <summary>Starts a process, which runs at once.</summary>
+    /// <summary>Starts a process, and runs its first step immediately.</summary>
     protected void Begin()
     {
         IsUp = IsPowered = true;

@@ -3,8 +3,8 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The operator who replaces the ensemble by a restore or an import (kernel/docs/design/tools.md#cutover): all members stop, one empty disk
-/// gets the state, and all start after the wait. The clients keep running.
+/// Simulates an operator who replaces the cluster by a restore or an import (kernel/docs/design/tools.md#cutover): all members stop, one
+/// empty disk gets the state, and all start after the cutover's waiting period. The clients keep running.
 /// </summary>
 internal sealed class Cutovers(World world) : IEventTarget
 {
@@ -44,7 +44,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         if (reader.Summary is not { } copy || !copy.IsConfirmed)
             return;
         var restore = new FolderRestore(reader, world.Seed + (ulong)Count + 1, target.Clock.Read(world.Now).Wall);
-        // The command knows only the sessions in the backup. It tells the operator to wait for later ones.
+        // The restore command knows only the sessions in the backup. It tells the operator to also wait for newer sessions to time out.
         var wait = History.Model.OpenSessions.Select(session => History.Find(new(session.Value))!).Where(opened => opened.Zxid > copy.Zxid)
             .Select(static opened => opened.Timeout).Append(restore.Cutover!.Wait).Max();
         Replace(target, restore.Begin, restore.Completed, wait);
@@ -83,7 +83,7 @@ internal sealed class Cutovers(World world) : IEventTarget
     /// <summary>Imports an export of an ensemble that has stopped all writes. Only the sessions of a rollback window continue.</summary>
     /// <param name="target">The member that gets the state.</param>
     /// <param name="export">The export.</param>
-    /// <param name="deletions">The zxid with which it has deleted the ephemerals of the other sessions.</param>
+    /// <param name="deletions">The zxid at which the export deleted the ephemerals of the sessions that do not continue.</param>
     /// <param name="earliest">The time at which the export command ends.</param>
     public void Import(MemberComputer target, FolderExport export, Zxid deletions, TrueTime earliest)
     {
@@ -102,7 +102,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         Replace(target, effects => import.Begin(world.Seed + (ulong)Count, cutover, effects), import.Completed, start - world.Now);
         _tellCheckers = () =>
         {
-            // The model keeps its newest tree, whatever the export has.
+            // The model keeps its own latest tree instead of adopting the export's, so that a wrong export is detected.
             if (endsSessions)
                 History.Restored(History.Zxid, deletions);
             History.Model.ForgetExpiries();
@@ -111,7 +111,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         };
     }
 
-    /// <summary>Gives the right password of an imported session the value that the client would have from ZooKeeper.</summary>
+    /// <summary>Replaces an imported session's valid password in a ConnectRequest with the one that ZooKeeper would have issued.</summary>
     public void TranslatePassword(Span<byte> frame)
     {
         if (Kernel.Wire.ConnectRequest.TryRead(frame, out var request) && _formerPasswords.TryGetValue(request.Session, out var former)

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation;
 
-/// <summary>What all members together have done. The counts follow from the scenario, and do not depend on the machine.</summary>
+/// <summary>
+/// The total load on all members. The counts are deterministic, and do not depend on the machine that runs the simulation.
+/// </summary>
 /// <param name="Messages">Frames between members, and writes to the connections of clients in both directions.</param>
 /// <param name="Bytes">The bytes of these messages.</param>
 /// <param name="Flushes">Requests to flush a file.</param>

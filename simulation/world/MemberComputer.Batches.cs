@@ -6,13 +6,15 @@ internal sealed partial class MemberComputer
     private const int IdleCallsMax = 1000;
 
     private readonly Arena _origin = new();
-    private int _idleCalls;   // consecutive calls for a deadline that was due again at once
+    private int _idleCalls;   // consecutive batches without input that left the deadline still due
 
     protected override bool HasWork => base.HasWork || _scheduler!.HasWork;
 
     protected override Instant NextDeadline => Instant.Earlier(_driver!.Server.NextDeadline, ClientMemory.NextDeadline);
 
-    /// <summary>Passes on a request of an operator, who cannot reach a member that follows ZooKeeper.</summary>
+    /// <summary>
+    /// Delivers an operator request. It is dropped while the member follows ZooKeeper, because operators cannot reach it then.
+    /// </summary>
     public void Ask(OperatorRequest request, params ReadOnlySpan<byte> argument)
     {
         if (Follower is null)
@@ -157,7 +159,7 @@ internal sealed partial class MemberComputer
                 nameof(StepWork), $"{(input is null ? "The end of a batch" : $"A step ({input})")} of member {Id} {finding}");
     }
 
-    /// <summary>Detects a server that keeps a core busy, since it asks repeatedly to be called at once.</summary>
+    /// <summary>Detects a server that busy-loops by repeatedly requesting an immediate step without any input.</summary>
     private void CheckIdling(Server server, in ClockReading now, int inputs)
     {
         _idleCalls = inputs == 0 && server.NextDeadline <= now.Instant ? _idleCalls + 1 : 0;

@@ -62,7 +62,7 @@ internal sealed partial class MemberComputer
                 member._connections.Remove(input.Subject);
         }
 
-        /// <summary>Evaluates a sasl packet. The result goes through the inbox, as that of another thread does.</summary>
+        /// <summary>Evaluates a SASL packet. The result goes through the inbox, as if another thread had produced it.</summary>
         public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame)
         {
             if (!World.Scenario.Settings.SaslEnabled || SimSasl.Evaluate(frame) is not { } step)

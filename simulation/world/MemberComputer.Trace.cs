@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-// What the server tells its host about itself.
+// The server's trace callbacks, which feed the checkers.
 internal sealed partial class MemberComputer : ITrace
 {
     bool ITrace.SeesEntries => true;

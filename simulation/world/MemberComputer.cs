@@ -16,8 +16,8 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     private int _downgrades;          // active faults that install the previous release
     private int _failedStarts;     // consecutive failed starts
     private bool _hasServed;     // a server has served clients on the present disk
-    private bool _hasUndetectableLoss;   // it is outside the fault model, so no server may start on this disk
-    private bool _hasRecovered;  // its server has read its disk and takes part
+    private bool _hasUndetectableLoss;   // such data loss is outside the fault model, so no server may start on this disk
+    private bool _hasRecovered;  // the current server has finished recovery
 
     public MemberComputer(World world, ServerId id, int node, DriftingClock clock) : base(world, $"member {id}", node, clock)
     {
@@ -51,7 +51,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>The command that follows ZooKeeper; null once the member has taken over, or if it never had to.</summary>
     public ZooKeeperFollower? Follower { get; private set; }
 
-    /// <summary>Whether the process runs and has its ports.</summary>
+    /// <summary>Whether the process is running and listening on its ports.</summary>
     public bool IsListening => IsUp && Follower is null;
 
     /// <summary>The disk id with which the member has taken over from ZooKeeper; 0 if it has not.</summary>
@@ -91,7 +91,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     public bool Leads => IsUp && Role == Role.Leader;
 
     /// <summary>
-    /// Whether the member works without faults, apart from its links. The time that a server reads before it takes part depends on the
+    /// Whether the member is free of faults, apart from its links. A recovering member does not count, because recovery time depends on the
     /// amount of data.
     /// </summary>
     public bool IsHealthy => IsUp && _hasRecovered && PausedUntil <= World.Now && Disk.IsHealthy && !IsWiped
@@ -108,8 +108,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     public TrueTime ClientsWaitSince { get; private set; } = TrueTime.Never;
 
     /// <summary>
-    /// Whether a touch that arrives now must count. It need not in a pause that no server can tell from a late timer: one that begins
-    /// within a fifth of a heartbeat interval before its deadline, and ends within a tenth of an interval after it.
+    /// Whether this member is a leader that must process a touch arriving now before it expires the session. The exception is a pause that
+    /// is indistinguishable from a late timer: it begins within a fifth of a heartbeat interval before the server's deadline, and ends
+    /// within a tenth of an interval after it.
     /// </summary>
     public bool ReadsBeforeExpiry => Server is { Leads: true }
         && (!IsInboxUnseen || Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline
@@ -143,7 +144,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>The error of the last server that failed, or null.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>The deadline that the server had asked for before the present batch, and what it had applied.</summary>
+    /// <summary>The server's requested deadline, zxid and applied index before the current batch.</summary>
     public (Instant Deadline, Zxid Zxid, LogIndex Applied) BeforeBatch { get; private set; }
 
     private bool KnowsAllDisks => _hasServed && !IsReading && !Server!.Raft.AppliedMembership.HasAnyDiskId;
@@ -197,7 +198,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         }
     }
 
-    /// <summary>Begins or ends a fault that installs the previous release, and restarts the server in order.</summary>
+    /// <summary>Begins or ends a fault that installs the previous release, and restarts the server gracefully.</summary>
     public void Downgrade(bool isOn)
     {
         _downgrades += isOn ? 1 : -1;
@@ -243,13 +244,13 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         World.Counts.Fired(FaultClass.Wipe);
         World.Checkers.Wiped(Id);
         if (_failedStarts > World.Scenario.FailedStartsMax)
-            BecomeHealthy();   // the starts that failed were those of the disk before
+            BecomeHealthy();   // the failed starts were on the previous disk
         AllowUp();
     }
 
     /// <summary>
-    /// Returns whether this running member must know that another is a stranger. Before it has served, it can take each ensemble for its
-    /// own that still waits for a member (kernel/docs/design/takeover.md#identity-after-a-takeover).
+    /// Returns whether this running member must reject a member of a foreign cluster. Until it has served clients, it can mistake any
+    /// cluster that is still waiting for a member for its own (kernel/docs/design/takeover.md#identity-after-a-takeover).
     /// </summary>
     public bool MustRefuse(MemberComputer stranger) => _hasServed || (Server!.Raft.IsProvisional && stranger.KnowsAllDisks);
 
@@ -292,7 +293,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         World.QuorumHealth.Update();
     }
 
-    /// <summary>Handles a server that stopped, on request or on an error. The computer starts again unless that is pointless.</summary>
+    /// <summary>
+    /// Handles a server that stopped, on request or on an error. Schedules a restart, unless too many consecutive starts have failed.
+    /// </summary>
     private void ServerEnded(Server server)
     {
         Failure = server.Failure;
@@ -301,7 +304,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         var refusesDisk = failed && IsReading && Disk.IsHealthy;
         var former = World.Scenario.Limits;
         if (refusesDisk && (Limits.LogRingEntries < former.LogRingEntries || Limits.LogRingBytes < former.LogRingBytes))
-            Limits = former;   // the log may not fit the smaller limits, so the operator takes them back
+            Limits = former;   // the log may not fit the smaller limits, so the operator reverts them
         else if (failed)
             World.Checkers.Failed(Id, Failure!);
         // After a failed flush the host drops the cache of the files. After other errors the computer may or may not restart.
@@ -311,7 +314,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         else
             EndProcess();
         if (refusesDisk && Disk.Corruption.HasHappened)
-            Disk.RemoveSetAside();   // the files of an earlier repair may be in the way of the next
+            Disk.RemoveSetAside();   // files set aside by an earlier repair may block the next one
         if (failed && ++_failedStarts > World.Scenario.FailedStartsMax)
         {
             IsGivenUp = true;

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>The processor of a member: it turns the work that a batch counts into time (docs/world.md#cpu-time).</summary>
+/// <summary>A member's CPU. It converts the work counted in a batch into simulated time (docs/world.md#cpu-time).</summary>
 internal sealed class Processor(Scenario scenario)
 {
     private readonly HashSet<ulong> _sockets = [];
@@ -14,7 +14,7 @@ internal sealed class Processor(Scenario scenario)
     public TimeSpan LongestBatch { get; private set; }
 
     /// <summary>The time that the present batch has taken so far; zero between batches.</summary>
-    /// <remarks>The count of work falls when a received snapshot replaces the state.</remarks>
+    /// <remarks>The work is clamped at zero, because installing a snapshot resets the server's work counter.</remarks>
     public TimeSpan Spent => _server is null ? TimeSpan.Zero : new(scenario.Slowdown * (scenario.InputTime.Ticks * _inputs
         + scenario.SendTime.Ticks * _sockets.Count + scenario.WorkTime.Ticks * Math.Max(0, _server.Work - _workBefore) / 1000));
 
@@ -22,7 +22,7 @@ internal sealed class Processor(Scenario scenario)
 
     public void CountInput() => _inputs++;
 
-    /// <summary>Counts a socket. A host writes to each at most once in a batch.</summary>
+    /// <summary>Counts a send. Each socket counts once per batch, because a host coalesces its writes.</summary>
     public void CountSend(ulong socket) => _sockets.Add(socket);
 
     /// <summary>Counts work outside of batches, and returns the time that it takes on this processor alone.</summary>

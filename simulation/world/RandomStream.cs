@@ -29,7 +29,10 @@ internal struct RandomStream
     public TimeSpan Between(TimeSpan least, TimeSpan bound) =>
         bound <= least ? least : least + new TimeSpan((long)Math.BigMul(Next(), (ulong)(bound - least).Ticks, out _));
 
-    /// <summary>Returns a time span from an exponential distribution with the given mean. Integers make all machines agree.</summary>
+    /// <summary>
+    /// Returns a time span from an exponential distribution with the given mean. Integer arithmetic gives the same result on every
+    /// platform.
+    /// </summary>
     public TimeSpan Exponential(TimeSpan mean)
     {
         if (mean <= TimeSpan.Zero)

@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>A call of the .NET client, with the state of the world at its beginning.</summary>
 /// <param name="Client">The number of the client.</param>
 /// <param name="Name">What the program asks for.</param>
-/// <param name="At">The true time.</param>
+/// <param name="At">A description of the requested operation.</param>
 /// <param name="FirstOperation">The number of the next operation on any connection.</param>
 /// <param name="Seen">The newest zxid in a reply to the program's session. No result may be older.</param>
 /// <param name="Committed">The newest committed zxid. No result that a majority has confirmed may be older.</param>

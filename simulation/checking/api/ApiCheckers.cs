@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The checkers of what the .NET client tells its program. They exist only in worlds that run it.</summary>
+/// <summary>The checkers of the .NET client's public API. They exist only in worlds that run that client.</summary>
 /// <remarks>
 /// They compare the program's view with the model, and with the frames of its connections, which the other checkers have compared with the
-/// model already. All paths are those of the servers, without a chroot.
+/// model already. All paths are absolute server paths, not relative to a chroot.
 /// </remarks>
 internal sealed class ApiCheckers
 {
@@ -43,12 +43,12 @@ internal abstract class ApiChecker(World world) : CommittedHistoryChecker(world.
         entry is { TookEffect: true, Expected: { Error: ErrorCode.Ok } expected }
         && (expected.Parts ?? []).All(static part => part.Error == ErrorCode.Ok);
 
-    /// <summary>Returns a zxid whose state is that before an entry.</summary>
+    /// <summary>Returns the zxid at which to query the model for the state just before an entry.</summary>
     protected static Zxid Before(CommittedEntry entry) => new(entry.Zxid.Value - 1);
 
     protected static string Text(byte[]? data) => Encoding.UTF8.GetString(data ?? []);
 
-    /// <summary>Returns the first committed state, from a zxid on, in which a condition holds; null if there is none.</summary>
+    /// <summary>Returns the first committed zxid, starting at <paramref name="from"/>, at which a condition holds, or null.</summary>
     protected Zxid? FirstState(Zxid from, Func<Zxid, bool> holds)
     {
         if (holds(from))

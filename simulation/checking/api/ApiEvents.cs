@@ -20,7 +20,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
     }
 
     /// <summary>Records a persistent watch that a call has returned, and checks the events that it has queued already.</summary>
-    /// <remarks>The watch may also have got events from before its reply, if the session had an equal watch.</remarks>
+    /// <remarks>The queue may also hold events that precede the reply, if the session already had an identical watch.</remarks>
     public void Set(ApiWatch watch, List<ZnodeEvent> queued, bool mayOverflow)
     {
         Set(watch);
@@ -69,7 +69,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
     /// <summary>Records that a program asks to remove watches. Set <see cref="WatchRemoval.EndedAt"/> when the call has ended.</summary>
     public void Removing(WatchRemoval removal) => _removals.Add(removal);
 
-    /// <summary>Checks the watches of a session, when its program has nothing left to run.</summary>
+    /// <summary>Checks a session's watches while its program is idle.</summary>
     public void CheckWatches(QuorateSession session) => _watches.RemoveAll(watch => watch.Session == session && CheckIsOver(watch));
 
     /// <summary>Checks a snapshot of a cache that claims to be consistent. Returns the zxid of its state.</summary>
@@ -85,7 +85,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
         return from;
     }
 
-    /// <summary>Checks a cache whose session has nothing in flight, and has seen a zxid.</summary>
+    /// <summary>Checks that the cache of a session with no requests in flight matches the tree at the session's last seen zxid.</summary>
     public void CheckCache(int client, CachedTree snapshot, bool isCurrent, Zxid seen)
     {
         if (Difference(snapshot, seen) is { } difference)
@@ -94,14 +94,14 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
             Report($"The cache of client {client} has stopped reading at zxid {seen}, but is not current or not consistent.");
     }
 
-    /// <summary>Checks a cache that claims to be current, when its program has nothing left to run.</summary>
+    /// <summary>Checks that a cache claims to be current only while its session is connected. The program must be idle.</summary>
     public void CheckCurrent(int client, SessionState state)
     {
         if (state != SessionState.Connected)
             Report($"The cache of client {client} claims to be current, although its session is {state}.");
     }
 
-    /// <summary>Checks that a waiting enumeration has yielded the latest value, when its program has nothing left to run.</summary>
+    /// <summary>Checks that a waiting enumeration has yielded the latest value. The program must be idle.</summary>
     public void CheckYielded(int client, string what, bool isLatest)
     {
         if (!isLatest)
@@ -126,7 +126,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
 
     private static ZnodeEvent AsDelivered(ObservedEvent seen) => new(seen.What, seen.Path, seen.Zxid);
 
-    /// <summary>Returns whether an event came after a reply. Those that a reconnect catches up on precede all replies to calls.</summary>
+    /// <summary>Returns whether an event arrived after a reply. Catch-up events after a reconnect precede all replies to calls.</summary>
     private static bool IsAfter(ObservedEvent seen, Operation reply) =>
         seen.Connection == reply.Connection ? seen.Zxid > reply.Answer!.Zxid : seen.Connection > reply.Connection;
 
@@ -180,7 +180,10 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
             Report($"{watch} has failed, although its session has not ended: {changed.Exception.InnerException?.Message}");
     }
 
-    /// <summary>Returns how a snapshot differs from the tree at a zxid, or null. No event tells of the other fields of a Stat.</summary>
+    /// <summary>
+    /// Returns how a snapshot differs from the tree at a zxid, or null. Only data and mzxid are compared, because no watch event reports
+    /// changes to the other Stat fields.
+    /// </summary>
     private string? Difference(CachedTree snapshot, Zxid at)
     {
         var count = 0;
@@ -224,10 +227,10 @@ internal sealed class ApiWatch(ApiCall call, QuorateSession session, Kinds kinds
     /// <summary>The task of a one-shot watch; null for a persistent watch.</summary>
     public Task<ZnodeEvent>? Changed { get; init; }
 
-    /// <summary>The position of the first event of the session that is not accounted for.</summary>
+    /// <summary>The index of the first session event that has not been checked against this watch.</summary>
     public int Next { get; set; }
 
-    /// <summary>Whether its queue may have overflowed before the program got it.</summary>
+    /// <summary>Whether the event queue may have overflowed before the call returned the watch.</summary>
     public bool HasGap { get; set; }
 
     private string Path => call.Request!.Path;
@@ -253,5 +256,5 @@ internal sealed record WatchRemoval(SessionId Session, string Path, Kinds Kinds)
     public TrueTime EndedAt { get; set; } = TrueTime.Never;
 }
 
-/// <summary>A snapshot of a cache, with the paths of the servers.</summary>
+/// <summary>A cache snapshot, with absolute server paths.</summary>
 internal sealed record CachedTree(string Root, int Depth, Dictionary<string, ZnodeData> Znodes);

@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the leases that the .NET client grants. A lease has a znode of its session, whose creation is its token, and no earlier
-/// znode in the queue excludes it. Its cancellation token fires when it ends, and it ends only for a true reason. An observer is told of
-/// the first candidate in the queue. A contender does not keep waiting when its turn has come.
+/// The checker of the leases that the .NET client grants. A lease's session owns its znode, its fencing token is that znode's czxid, and no
+/// earlier znode in the queue blocks it. Its cancellation token fires when it ends, and the reported reason is correct. An observer is told
+/// of the first candidate in the queue. A contender does not keep waiting when its turn has come.
 /// </summary>
 /// <remarks>
-/// The data of a contender's znode is its <see cref="LockSharing"/>. <see cref="LockHistory"/> compares the holders in time.
+/// The data of a contender's znode is its <see cref="LockSharing"/>. <see cref="LockHistory"/> checks for overlapping holders.
 /// </remarks>
 internal sealed class ApiLeases : ApiChecker
 {
@@ -27,13 +27,13 @@ internal sealed class ApiLeases : ApiChecker
         World.LockHistory.Evicting(znode);
     }
 
-    /// <summary>Checks a lease that a call has returned. It may have ended on the way.</summary>
+    /// <summary>Checks a lease that a call has returned. The lease may already have ended.</summary>
     public void Acquired(HeldLock held, SessionId session)
     {
         _grantedTokens.Add(held.Token);
         if (Model.Find(held.Znode, held.Token) is not { } own || own.Czxid != held.Token || own.Owner != session)
             Report($"{held} has a lease, but session {session} has not created {held.Znode} at that zxid.");
-        // The znodes ahead can only get fewer, so those that exist now have existed when the lease was granted.
+        // No predecessor can be added later, so any that exists now also existed when the lease was granted.
         var ahead = Blockers(held.Queue, held.Token, held.Sharing == LockSharing.Shared, Model.Zxid);
         if (ahead.Count >= held.Places)
             Report($"{held} has a lease, although it is behind {string.Join(" and ", ahead)}.");
@@ -50,17 +50,17 @@ internal sealed class ApiLeases : ApiChecker
         }
     }
 
-    /// <summary>Checks a call that has given up waiting, by the program's clock.</summary>
+    /// <summary>Checks that a call did not give up before its timeout, as measured by the program's clock.</summary>
     public void TimedOut(ApiCall call, TimeSpan duration, TimeSpan? timeout)
     {
         if (timeout is null || duration < timeout)
             Report($"{call} gave up after {ScenarioValueText.Span(duration)}, before its timeout.");
     }
 
-    /// <summary>Reports an election that has returned. It may only end with an exception.</summary>
+    /// <summary>Reports that an election loop has returned normally. It may exit only with an exception.</summary>
     public void StoppedRunning(int client, string queue) => Report($"Client {client} no longer runs for {queue}, and was not told why.");
 
-    /// <summary>Checks a lease, when its program has nothing left to run.</summary>
+    /// <summary>Checks a lease while its program is idle.</summary>
     /// <param name="held">The lock.</param>
     /// <param name="lease">The lease.</param>
     /// <param name="seen">The newest zxid in a reply to its session.</param>
@@ -98,7 +98,7 @@ internal sealed class ApiLeases : ApiChecker
             Report($"{call} reported the leader {token?.ToString() ?? "none"}, but no state from zxid {call.Committed} on agrees.");
     }
 
-    /// <summary>Checks the confirmed leader of an observer whose session has nothing in flight, and has seen a zxid.</summary>
+    /// <summary>Checks that an observer with no requests in flight shows the leader as of its session's last seen zxid.</summary>
     public void CheckObserver(ApiCall call, Zxid? token, Zxid seen)
     {
         if (LeaderAt(seen) != token)

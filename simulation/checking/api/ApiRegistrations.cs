@@ -1,13 +1,13 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the registrations, groups and service views of the .NET client. When a registration or an update completes, the znode has
-/// had its data and status. A client with nothing in flight has its newest data in a znode of its current session, or waits for another
-/// session's znode, and its lists are those of the tree. An instance drains before it leaves.
+/// The checker of the .NET client's registrations, groups and service views. A registration or update completes only after its data and
+/// status were written. Once a client has no requests in flight, its latest data is in a znode owned by its current session, unless another
+/// session's znode blocks it, and its lists match the tree. An instance drains before it deregisters.
 /// </summary>
 internal sealed class ApiRegistrations(World world) : ApiChecker(world)
 {
-    /// <summary>Describes an instance by what the programs change.</summary>
+    /// <summary>Returns an instance's endpoint and status, which are the fields that the test programs change.</summary>
     public static string Describe(ServiceInstance instance) => $"{instance.Endpoint.OriginalString} {instance.Status}";
 
     /// <summary>Checks a call that has registered or updated a znode.</summary>
@@ -22,7 +22,7 @@ internal sealed class ApiRegistrations(World world) : ApiChecker(world)
             Report($"{call} completed, but {path} has not had '{content}' in a session of that client since zxid {call.Seen}.");
     }
 
-    /// <summary>Checks a registration whose session has nothing in flight, and has seen a zxid.</summary>
+    /// <summary>Checks a registration with no requests in flight against the tree at its session's last seen zxid.</summary>
     public void CheckRegistration(string path, string content, RegistrationState state, SessionId session, Zxid seen)
     {
         var znode = Model.Find(path, seen);
@@ -49,7 +49,7 @@ internal sealed class ApiRegistrations(World world) : ApiChecker(world)
                 + $"At zxid {seen}, the tree has [{string.Join(", ", expected)}].");
     }
 
-    /// <summary>Checks the instance that a view has picked: a ready one, unless it lists none.</summary>
+    /// <summary>Checks that a view picked a ready instance, or any listed instance if none is ready.</summary>
     public void Picked(int client, ServiceInstance? picked, IReadOnlyList<ServiceInstance> listed)
     {
         var ready = listed.Where(static instance => instance.Status == ServiceStatus.Ready).ToList();
@@ -60,7 +60,7 @@ internal sealed class ApiRegistrations(World world) : ApiChecker(world)
 
     internal override void EntryCommitted(CommittedEntry entry)
     {
-        // Programs delete the znodes of others only in transactions.
+        // A plain delete is a deregistration, because programs evict other clients' znodes only with a multi.
         if (entry.Request is not Request.Delete { Path: var path } || !IsInstance(path) || !HasChangedTree(entry))
             return;
         if (!IsDraining(path, Model.Find(path, Before(entry))!))

@@ -1,6 +1,7 @@
 namespace Quorate.Simulation.Checking;
 
-// Counters, queues and barriers. Their writes are counted under the name of what they do, since the program does not know their requests.
+// Counters, queues and barriers. Their writes are counted by effect, such as "dequeue", because the program cannot see which requests a
+// recipe sends.
 internal sealed partial class ApiResults
 {
     public const string Dequeue = "dequeue", Raise = "raise the barrier", Lift = "lift the barrier";
@@ -12,17 +13,19 @@ internal sealed partial class ApiResults
 
     public static string Enqueue(string item) => $"enqueue '{item}'";
 
-    /// <summary>Checks that the counter had a value during a call.</summary>
+    /// <summary>Checks that the counter had the given value at some point during a call.</summary>
     public void CounterWas(ApiCall call, long value) => Require(call, $"the counter was {value}", at => CounterAt(at) == value);
 
-    /// <summary>Checks that the counter had another value during a call.</summary>
+    /// <summary>Checks that the counter differed from the given value at some point during a call.</summary>
     public void CounterWasNot(ApiCall call, long value) => Require(call, $"the counter was not {value}", at => CounterAt(at) != value);
 
-    /// <summary>Checks that the queue had a number of items during a call.</summary>
+    /// <summary>Checks that the queue had the given length at some point during a call.</summary>
     public void QueueHad(ApiCall call, int items) =>
         Require(call, $"the queue had {items} items", at => ChildrenOf(ApiPaths.QueueItems, at).Count() == items);
 
-    /// <summary>Checks a call that has found no item. It may have missed those that were added after its call.</summary>
+    /// <summary>
+    /// Checks a call that found the queue empty. It may miss only items that are newer than its session's last seen zxid.
+    /// </summary>
     public void FoundNoItem(ApiCall call)
     {
         if (ChildrenOf(ApiPaths.QueueItems, Model.Zxid).Any(item => item.Znode.Czxid <= call.Seen))

@@ -5,8 +5,8 @@ namespace Quorate.Simulation.Checking;
 /// reported as done is in the log once, and one that is reported as not executed never takes effect, not even later.
 /// </summary>
 /// <remarks>
-/// Calls and log entries are counted by client and name. Most names are unique, because they contain the written data. The others, such as
-/// those of two equal deletes, are compared in sum.
+/// Calls and log entries are counted by client and name. Most names are unique, because they contain the written data. For calls that share
+/// a name, such as two identical deletes, only the totals are compared.
 /// </remarks>
 internal sealed partial class ApiResults(World world, ApiSessions sessions) : ApiChecker(world)
 {
@@ -56,7 +56,7 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
             TallyOf(call.Client, call.Name).Possible++;
     }
 
-    /// <summary>Returns the operations since the beginning of a call that have its request, and a reply.</summary>
+    /// <summary>Returns the answered operations that match a call's request and were sent after the call began.</summary>
     public List<Operation> RepliesTo(ApiCall call) => [.. OperationsOf(call).Where(static operation => operation.Answer is not null)];
 
     /// <summary>Checks the result of a call with a single request, or the error that it attributes to a server.</summary>
@@ -185,7 +185,10 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         Parts = reply.Parts?.Select(Sorted).ToList(),
     };
 
-    /// <summary>The wire shows no request that the client has given to a connection just as that was closed.</summary>
+    /// <summary>
+    /// Returns whether a call's request was sent, or its client was disconnected during the call. A request that is queued just as its
+    /// connection closes never appears on the wire, but the client cannot know that.
+    /// </summary>
     private bool MayHaveBeenSent(ApiCall call) =>
         OperationsOf(call).Any() || World.HistoryCheckers.History.Sessions.Any(seen =>
             seen.What == SessionChange.Disconnected && seen.At >= call.At && sessions.ClientOf(seen.Client) == call.Client);

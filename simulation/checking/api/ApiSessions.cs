@@ -21,12 +21,12 @@ internal sealed class ApiSessions(World world) : ApiChecker(world)
         }
     }
 
-    /// <summary>Returns what the connections of a session have shown; null if no server has granted it.</summary>
+    /// <summary>Returns a session's state as observed on the wire, or null if no server has granted the session.</summary>
     public WireSession? Find(SessionId session) => _sessions.GetValueOrDefault(session);
 
     public bool IsOpen(SessionId session) => Model.FindSession(session, Model.Zxid) is not null;
 
-    /// <summary>Returns the number of the client whose computer has a connection. Each of its sessions has a number of its own.</summary>
+    /// <summary>Maps a client number in the history, where each session has its own, to the client's number in the scenario.</summary>
     public int ClientOf(int numberInHistory) => (numberInHistory - 1) % World.Scenario.Clients.Count + 1;
 
     /// <summary>Checks the state of a session after a step of its program.</summary>
@@ -39,7 +39,7 @@ internal sealed class ApiSessions(World world) : ApiChecker(world)
             Report($"Client {wire.Client} is told that session {session.Id} is {session.State}, but {fact}.");
     }
 
-    /// <summary>Checks the notifications about a session, when the program has nothing left to run.</summary>
+    /// <summary>Checks that the last state event and the <c>Ended</c> task match the session's state. The program must be idle.</summary>
     /// <param name="session">The newest session of a connection.</param>
     /// <param name="lastEvent">The last state that the connection has raised.</param>
     public void CheckNotifications(QuorateSession session, SessionState lastEvent)
@@ -100,7 +100,7 @@ internal sealed class ApiSessions(World world) : ApiChecker(world)
     };
 }
 
-/// <summary>What the connections of a session have shown.</summary>
+/// <summary>A session's state as observed on the wire.</summary>
 /// <param name="client">The number of the client.</param>
 internal sealed class WireSession(int client)
 {

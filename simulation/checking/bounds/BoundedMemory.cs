@@ -4,8 +4,8 @@ namespace Quorate.Simulation.Checking;
 internal sealed class BoundedMemory(World world) : Checker
 {
     /// <summary>
-    /// Returns the most disk requests in progress on a server: a few for each kind of file and for the chunks of a snapshot, and three
-    /// for each record in the ring, since a single record can fill a segment of the journal.
+    /// Returns the limit on a server's pending disk requests: a few for each kind of file and for the chunks of a snapshot, and three for
+    /// each record in the ring, since a single record can fill a segment of the journal.
     /// </summary>
     private static long DiskRequestsMax(MemberComputer member) =>
         1024 + 3 * Math.Min(member.Limits.LogRingEntries, member.Limits.LogRingBytes / Math.Max(128, member.Settings.SegmentBytes - 4096));

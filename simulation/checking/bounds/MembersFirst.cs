@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of a member's inbox: while a frame of another member waits, no two frames of clients leave it in a row
-/// (kernel/docs/design/admission.md#members-first). It sees the broken rule without the thousands of clients that it takes to depose a
-/// leader.
+/// Checks that a member never dequeues two client frames in a row while a peer frame is waiting
+/// (kernel/docs/design/admission.md#members-first). Checking the rule directly avoids simulating the thousands of clients that it would
+/// take to depose a leader.
 /// </summary>
 internal struct MembersFirst
 {
@@ -12,7 +12,7 @@ internal struct MembersFirst
 
     public void FrameArrived() => _waitingFrames++;
 
-    /// <summary>Counts an input that leaves the inbox, and returns whether it may.</summary>
+    /// <summary>Records a dequeued input. Returns false if dequeuing it violates the rule.</summary>
     public bool MayTake(InputKind kind)
     {
         if (kind == InputKind.PeerFrame)

@@ -15,7 +15,9 @@ internal readonly struct StepWork(Server server, int inputBytes)
     private readonly long _work = server.Work, _holdings = server.Holdings, _sent = server.BytesSent;
     private readonly (long Visits, long Count) _items = server.Items;
 
-    /// <summary>The work since this value was created. The count of a server begins anew with an installed snapshot.</summary>
+    /// <summary>
+    /// The work since this value was created. Clamped at zero, because installing a snapshot resets the server's counter.
+    /// </summary>
     public long Done => Math.Max(0, server.Work - _work);
 
     /// <summary>Returns what is wrong with the step that began when this value was created, or null.</summary>

@@ -1,22 +1,25 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of format versions. An ensemble takes the newest version only at its start or on a member that was asked to commit, after
-/// each member has run the newest release. The previous release never uses that version. A member writes its journal in the newest version
-/// only when its superblock keeps the previous release out.
+/// The checker of format upgrades. A cluster adopts the newest format only at bootstrap or on a member that was asked to commit the
+/// upgrade, and only after every member has run the newest release. The previous release never uses that format. A member writes its
+/// journal in the newest format only once its superblock prevents the previous release from starting.
 /// </summary>
 internal sealed class FormatRule(World world) : MemberChecker
 {
     private readonly (bool HasRunNewest, bool KeepsPreviousOut)[] _members = new (bool, bool)[world.Scenario.Servers];
     private bool _isFounded;
 
-    /// <summary>The members that an operator has asked for a commit.</summary>
+    /// <summary>The members that an operator has asked to commit the upgrade.</summary>
     public HashSet<ServerId> AskedToCommit { get; } = [];
 
     /// <summary>Whether a member has used the newest version. The previous release cannot work with it any more.</summary>
     public bool IsUpgraded { get; private set; } = world.Scenario.ZooKeeper is not null;
 
-    /// <summary>Returns whether the previous release refuses a disk: as it is, or as it would be after a loss of power.</summary>
+    /// <summary>
+    /// Returns whether the previous release would reject a member's superblock. With <paramref name="isDurable"/>, only flushed bytes
+    /// count.
+    /// </summary>
     public static bool KeepsPreviousOut(MemberComputer member, bool isDurable) =>
         member.Disk.Files.FirstOrDefault(static file => file.Name.Kind == DiskFileKind.Superblock) is { } file
         && (isDurable ? file.Flushed() : file.Read(0, file.Length).Span.ToArray()) is var bytes

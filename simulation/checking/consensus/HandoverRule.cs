@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of members that cannot apply (kernel/docs/design/consensus.md#leaders-that-cannot-apply). A leader hands over to a healthy
-/// majority when it has applied nothing for long, although committed entries wait and its snapshot makes no progress. A member whose
-/// snapshot has blocked it for two election timeouts starts no election until it applies again.
+/// The checker of members that cannot apply entries (kernel/docs/design/consensus.md#leaders-that-cannot-apply). A leader hands over to a
+/// healthy majority when it has applied nothing for a long time, although committed entries wait and its snapshot makes no progress. A
+/// member whose snapshot has blocked it for two election timeouts starts no election until it applies again.
 /// </summary>
 internal sealed class HandoverRule(World world) : MemberChecker
 {
@@ -15,7 +15,7 @@ internal sealed class HandoverRule(World world) : MemberChecker
     private readonly Stall[] _stalls = new Stall[world.Scenario.Servers];
     private TrueTime _obstructedAt;   // when a role last changed, or the leader could not hand over
 
-    /// <summary>Records an input before the member reads it. A completed request for its snapshot is progress.</summary>
+    /// <summary>Resets the stall timer when a snapshot disk request completes, because that counts as progress.</summary>
     public override void Reads(MemberComputer member, in Input input)
     {
         if (input.Kind == InputKind.DiskDone && DiskTickets.OwnerOf(new(input.Subject)) == DiskFileKind.Snapshot)

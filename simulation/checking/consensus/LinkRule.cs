@@ -91,7 +91,10 @@ internal sealed class LinkRule(World world) : MemberChecker
         return Voters.All(other => other == node || (world.Network.IsClearlySlowed(node, other) && HasBaseline(node, other)));
     }
 
-    /// <summary>Returns whether either end has seen the link healthy. Otherwise its delay looks like distance.</summary>
+    /// <summary>
+    /// Returns whether either end has seen the link healthy. Without that baseline, a degraded link is indistinguishable from a
+    /// long-distance one.
+    /// </summary>
     private bool HasBaseline(int a, int b) => Math.Max(_clearProbes[a, b], _clearProbes[b, a]) >= BaselineTimeouts;
 
     private bool IsKnownToBeSick(int node) => _sickSince[node] is { } since && !IsWithin(since, DetectionTimeouts);

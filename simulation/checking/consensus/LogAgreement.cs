@@ -8,7 +8,7 @@ internal sealed class LogAgreement : Checker
 {
     private readonly Dictionary<ServerId, LogIndex> _reached = [];
     private readonly Dictionary<LogIndex, (Term Term, ulong Chain, ServerId First)> _committed = [];
-    private bool _hasOwnEntry;   // one that was not imported
+    private bool _hasOwnEntry;   // whether any committed entry was not imported from ZooKeeper
 
     /// <summary>The last index known to be committed on any member.</summary>
     public LogIndex Last { get; private set; }
@@ -56,8 +56,9 @@ internal sealed class LogAgreement : Checker
     public override void DiscardedImport(ServerId member) => _reached.Remove(member);
 
     /// <summary>
-    /// The first entry that a leader commits decides where ZooKeeper's history ends. Any commit beyond that was only assumed
-    /// (kernel/docs/design/takeover.md). <see cref="TakeoverRule"/> checks that no acknowledged transaction is among those.
+    /// The first entry that a leader commits decides where ZooKeeper's history ends. Imported entries beyond that point were only presumed
+    /// committed, and are forgotten (kernel/docs/design/takeover.md). <see cref="TakeoverRule"/> checks that no acknowledged transaction is
+    /// among them.
     /// </summary>
     private void EndImport(LogIndex firstOwnEntry)
     {

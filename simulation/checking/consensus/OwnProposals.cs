@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of members' own proposals, which open and attach sessions. Each takes effect once and in the order of its numbers, however
-/// often it is in the log (kernel/docs/design/proposals.md#member-proposals).
+/// The checker of members' own proposals, which open and attach sessions. Each takes effect once and in sequence order, even if the log
+/// contains duplicates (kernel/docs/design/proposals.md#member-proposals).
 /// </summary>
 /// <remarks>If a session is opened twice, no client can notice it. Only the log shows it.</remarks>
 internal sealed class OwnProposals : Checker

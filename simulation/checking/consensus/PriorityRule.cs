@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of hand-overs by priority (kernel/docs/design/consensus.md#priorities). They go upwards only, and a leader lets the
-/// stabilization time pass after its election, and between two attempts with the same successor. So the leadership does not flap. No
-/// hand-over undoes an operator's move.
+/// The checker of hand-overs by priority (kernel/docs/design/consensus.md#priorities). The successor must have a higher priority, and a
+/// leader waits for the stabilization time after its election, and between two attempts with the same successor. So the leadership does not
+/// flap. No hand-over undoes an operator's leadership transfer.
 /// </summary>
 internal sealed class PriorityRule(World world) : MemberChecker
 {
@@ -20,7 +20,7 @@ internal sealed class PriorityRule(World world) : MemberChecker
     /// <inheritdoc/>
     public override void Started(ServerId member) => _moves.Remove(member);
 
-    /// <summary>Records an input that tells a member that an operator has chosen it, before the member reads that input.</summary>
+    /// <summary>Records an operator's leadership transfer to this member, before the member processes it.</summary>
     public override void Reads(MemberComputer member, in Input input)
     {
         if (IsMoveTo(member, input) && member.Server!.State == ServerState.Serving)

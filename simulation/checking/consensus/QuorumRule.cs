@@ -29,18 +29,18 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
     private readonly LogPosition[] _checkedEnds = new LogPosition[world.Scenario.Servers];
     private readonly bool _changesMembers = world.Scenario.ChangesMembers;
 
-    /// <summary>Returns whether a member has led since a time, with a membership whose majorities have responded since then.</summary>
+    /// <summary>Returns whether any member that led at or after the given time has had responses from a quorum since then.</summary>
     public bool HasMajorityRespondedSince(TrueTime since) => _leaderships.Any(it => it is not null && HaveResponded(it, since))
         || _ended.Exists(it => it.End >= since && HaveResponded(it.Leadership, since));
 
-    /// <summary>Returns whether a leader and the server with a disk id are a majority, of both halves of a joint membership.</summary>
+    /// <summary>Returns whether a leader and the given server alone form a quorum. A joint membership needs both majorities.</summary>
     public bool IsMajorityWith(Server leader, ulong diskId) =>
         HasMajorities(leader.Membership, disk => disk == leader.Identity.DiskId || disk == diskId);
 
     /// <summary>Returns whether a member has sent the vote that it has cast in its present term.</summary>
     public bool HasSentVote(Raft raft) => _votes.TryGetValue((raft.Identity.DiskId, raft.Term), out var vote) && vote == raft.VotedFor;
 
-    /// <summary>Records with which membership a member leads after a step.</summary>
+    /// <summary>Tracks which membership each leader uses, and when it stops using it.</summary>
     public override void Stepped(MemberComputer member)
     {
         var (before, membership) = (_leaderships[member.Node], member.Leads ? member.Server!.Membership : null);
@@ -195,7 +195,9 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
     private bool HasMajority(IReadOnlyList<Member> voters, Func<ulong, bool> agrees) =>
         voters.Count(voter => agrees(DiskIdOf(voter))) > voters.Count / 2;
 
-    /// <summary>Returns the disk id that may count for a voter. After a takeover the membership does not name it at once.</summary>
+    /// <summary>
+    /// Returns the disk id that may count for a voter. After a takeover the membership initially has a wildcard in place of the id.
+    /// </summary>
     private ulong DiskIdOf(Member voter) =>
         voter.DiskId == Member.AnyDiskId ? world.Members[world.NodeOf(voter.Id)].TakeoverDiskId : voter.DiskId;
 

@@ -17,7 +17,8 @@ internal sealed class TouchReportRule(World world, QuorumRule quorums) : MemberC
     private readonly List<SessionId> _refused = [], _deferred = [];
 
     /// <summary>
-    /// Returns whether a leader has read a report that a member has first sent since a time, and the two were a majority in its term.
+    /// Returns whether a leader has read a touch report that the member first sent at or after the given time, in the leader's term, while
+    /// those two servers alone formed a majority.
     /// </summary>
     public bool HasReportedAsMajoritySince(ServerId member, TrueTime since) => _majorityReportSentAt[member.Value] >= since;
 
@@ -74,6 +75,6 @@ internal sealed class TouchReportRule(World world, QuorumRule quorums) : MemberC
                 + $"and no majority has responded since it was read at {reading.FirstAt}.");
     }
 
-    /// <summary>When a leader has first read a report, and whether any copy has shown a majority.</summary>
+    /// <summary>When a leader first read a report, and whether any copy of it proved that sender and leader form a majority.</summary>
     private readonly record struct Reading(TrueTime FirstAt, bool IsMajority);
 }

@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the leader's own deletions. It proposes only znodes that are due: without children, and a container that has had some
-/// or is older than the setting and keeps no data, or a TTL znode whose time is over (kernel/docs/semantics.md#containers-and-ttls).
+/// Checks that the leader deletes only eligible containers and TTL znodes (kernel/docs/semantics.md#containers-and-ttls). Both must be
+/// childless. A container must keep no data, and must have had children or be older than <c>ContainerNeverUsed</c>. A TTL znode must have
+/// expired.
 /// </summary>
 /// <remarks>
 /// A container keeps data that was set, unless its last change is the expiry of a TTL child that left it empty. The model derives that

@@ -7,7 +7,7 @@ internal sealed class Durability(CommittedHistory history) : CommittedHistoryChe
     /// <inheritdoc/>
     public override void Returned(Operation operation)
     {
-        // A request that is refused without a log entry returns the zxid of a state, not one of its own.
+        // A request that is rejected without a log entry gets no zxid of its own. Its reply carries the server's current zxid.
         if (!operation.Request.IsWrite || operation.Request is Request.Reconfig || operation.Answer is not { } answer
             || answer.Error == ErrorCode.ThrottledOp || operation.IsLocal)
             return;

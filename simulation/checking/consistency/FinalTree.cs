@@ -3,8 +3,8 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the leader's whole tree at the end of a run. Its indexes, sums and allocations are consistent, and each znode is that of
-/// the model. Replies show only the znodes that clients happen to read.
+/// The checker of the leader's whole tree at the end of a run. Its indexes, sums and allocations are consistent, and each znode matches the
+/// model. Replies show only the znodes that clients happen to read.
 /// </summary>
 internal sealed class FinalTree(World world) : Checker
 {

@@ -3,13 +3,15 @@ namespace Quorate.Simulation.Checking;
 /// <summary>Checks that members that have applied the same entry have the same zxid and the same digest of the tree.</summary>
 /// <param name="zooKeeper">
 /// The ZooKeeper that the members follow, or null. Its snapshots can lack a znode that a later transaction deletes, and without a digest
-/// nothing in them shows it. So the states have to be equal only before and after the transactions during which a snapshot was written.
+/// nothing in them shows it. So digests are not compared at zxids within the range of such a fuzzy snapshot.
 /// </param>
 internal sealed class TreeAgreement(ZooKeeperEnsemble? zooKeeper = null) : Checker
 {
     private readonly Dictionary<LogIndex, (Zxid Zxid, Digest Digest, ServerId First)> _states = [];
 
-    /// <summary>The first entry after which the states must be equal. Servers of ZooKeeper can hand over states that differ.</summary>
+    /// <summary>
+    /// The first entry after which the states must be equal. The states imported from different ZooKeeper servers can differ.
+    /// </summary>
     public LogIndex From { get; set; }
 
     /// <inheritdoc/>

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the identities in log entries, by which the model decides permissions. A write has all identities that its connection had
-/// proven before the request, and none that it had not proven before the reply.
+/// Checks the identities in log entries, which the model uses for ACL checks. A write must carry every identity that its connection had
+/// authenticated before the request, and only identities that it had authenticated before the reply.
 /// </summary>
 internal sealed class WriteIdentities(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)
 {

@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of zxid order. Along the entries that a member applies, indexes increase by one, and zxids do not decrease. A new epoch
 /// begins with counter 0. Within an epoch the counter grows by at most one per entry and stays below its limit
-/// (kernel/docs/design/proposals.md#counter-rollover). The time decreases only by more than 20 minutes at once
+/// (kernel/docs/design/proposals.md#counter-rollover). Timestamps never decrease, except in a single jump of more than 20 minutes
 /// (kernel/docs/design/statemachine.md#leader-time).
 /// </summary>
 /// <param name="counterLimit">The counter value at which a term ends.</param>

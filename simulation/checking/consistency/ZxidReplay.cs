@@ -65,7 +65,7 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
     private bool IsOrdered(Request request) =>
         request.IsWrite || request is Request.Sync || (readsAreLinearizable && request is Request.Read or Request.MultiRead);
 
-    /// <summary>Returns the reply of authentication, or to an unknown type. Returns null for all other requests.</summary>
+    /// <summary>Returns the expected reply if authentication decides it or the opcode is unsupported; otherwise null.</summary>
     private Answer? ReplyWithoutZxid(Operation operation) =>
         _identities.Apply(operation) is { } result ? new(result, Zxid.Zero)
         : operation.Request is { Op: OpCode.Check } or Request.Plain { Op: not (OpCode.Ping or OpCode.CloseSession or OpCode.WhoAmI) }
@@ -88,7 +88,10 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
             operation.Answer = answer with { Names = expected.Names };   // a fleet reads each list thousands of times; one copy is kept
     }
 
-    /// <summary>The reply waits until the change is complete, and has the zxid of that moment. Only its Stat names its own entry.</summary>
+    /// <summary>
+    /// Checks a reconfig reply. It is sent when the change completes, so its header may carry a later zxid. The mzxid in its Stat
+    /// identifies the reconfig's own entry.
+    /// </summary>
     private void CompareReconfig(Operation operation, Answer answer)
     {
         var own = answer.Stat?.Mzxid ?? Zxid.Zero;

@@ -41,7 +41,7 @@ internal sealed class CommittedEntry
     /// </summary>
     public Answer? Expected { get; set; }
 
-    /// <summary>Whether the entry is a client's request that was executed or was refused because of its content.</summary>
+    /// <summary>Whether the entry is a client request that was executed, even if it returned an error such as NoNode.</summary>
     public bool TookEffect => Request is not null && Answer is not (null or ErrorCode.SessionExpired or ErrorCode.SessionMoved);
 
     /// <summary>Decodes an entry reported by a member.</summary>

@@ -68,7 +68,7 @@ internal sealed class CommittedHistory : Checker
         {
             if (entry.Term > Model.Zxid.Epoch)
                 ZooKeeperHistory.BeginEpoch(Model, entry.Term);
-            // The checkers follow the sessions. They would miss the clients of the writes.
+            // Checkers track the imported sessions. Imported writes go only to the model, because no client history contains them.
             if (entry.Kind == CommandKind.Write || entry.Session == unknown)
                 Model.Apply(entry);
             else

@@ -13,12 +13,12 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     public Func<TimeSpan, TimeSpan> ExpiryLimit { get; init; } = static span => span;
 
     /// <summary>
-    /// Returns since when a server that can touch a session has throttled its connection, or null if no server does. Such a session must
-    /// stay open.
+    /// Returns when a server began to throttle the session's connection, or null if it is not throttled. Only servers that can touch the
+    /// session count. A throttled session must not expire.
     /// </summary>
     public Func<SessionId, TrueTime?> ThrottledSince { get; init; } = static _ => null;
 
-    /// <summary>Returns whether the state of a member says that a session is silent.</summary>
+    /// <summary>Returns whether a member's replicated state marks a session as silent.</summary>
     public Func<ServerId, SessionId, bool> IsSilentAt { get; init; } = static (_, _) => false;
 
     /// <summary>The longest time that a server needs to touch a session.</summary>
@@ -27,7 +27,7 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     /// <summary>The settings, limits and addresses that decide replies.</summary>
     public ServiceRules Service { get; init; } = ServiceRules.Default;
 
-    /// <summary>Returns whether a majority has answered a leader since a time.</summary>
+    /// <summary>Returns whether a majority has answered a leader since the given time.</summary>
     public Func<TrueTime, bool> HasMajorityRespondedSince { get; init; } = static _ => true;
 
     /// <summary>See <see cref="TouchReportRule.HasReportedAsMajoritySince"/>.</summary>
@@ -68,7 +68,7 @@ internal sealed class HistoryCheckers
     /// <summary>The checker of session expiry, which must be told about leaders and touches.</summary>
     public SessionExpiry Expiry { get; }
 
-    /// <summary>The checker of fences, which must be told what clients rely on.</summary>
+    /// <summary>The checker of fences, which must be told each client's fence.</summary>
     public FenceRule Fence { get; }
 
     /// <summary>The checker of linearizability, which counts the searches that it gave up.</summary>

@@ -13,7 +13,10 @@ internal interface ISequentialModel<TModel, in TOperation>
     bool TryStep(TOperation operation, out TModel next);
 }
 
-/// <summary>An operation, with the times between which it may have taken effect. With an unknown outcome, it returns last.</summary>
+/// <summary>
+/// An operation, with the times between which it may have taken effect. An operation with an unknown outcome is treated as returning after
+/// all others.
+/// </summary>
 internal readonly record struct Candidate<TOperation>(TOperation Operation, long Call, long Return);
 
 /// <summary>

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The reports of contenders about the locks and leaderships that they hold, in true time, for the checkers. It also contains the protected
+/// Records in true time which locks and leaderships the contenders claim to hold, and feeds the lock checkers. It also owns the protected
 /// resources, and delays the actions that are sent to them.
 /// </summary>
 internal sealed class LockHistory : IEventTarget
@@ -40,7 +40,7 @@ internal sealed class LockHistory : IEventTarget
     /// <summary>The checker for the number of watches.</summary>
     public HerdEffect HerdEffect { get; } = new();
 
-    /// <summary>Whether the sequence counters of this world begin near their end.</summary>
+    /// <summary>Whether this world's sequential-znode counters start close to their maximum.</summary>
     public bool CountersMayEnd => _world.Scenario.FirstSequenceNumber != 0;
 
     /// <summary>The number of locks acquired and elections won.</summary>
@@ -56,8 +56,8 @@ internal sealed class LockHistory : IEventTarget
     public long Refusals { get; private set; }
 
     /// <summary>
-    /// The checkers that apply to this world. Exclusion depends on clocks within the assumed drift, and deleted znodes are noticed too late
-    /// by nature. The token order of a resource applies always.
+    /// The checkers that apply to this world. The stale leader check needs clocks within the assumed drift and no evictions, because a
+    /// holder always learns late that its znode was deleted. Token order is always checked.
     /// </summary>
     public IEnumerable<Checker> ActiveCheckers
     {

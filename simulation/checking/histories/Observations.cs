@@ -41,7 +41,9 @@ internal enum SessionChange : byte
 /// <param name="Timeout">The negotiated timeout, for <see cref="SessionChange.Connected"/>.</param>
 /// <param name="Asked">When the ConnectRequest was sent, for <see cref="SessionChange.Connected"/>.</param>
 /// <param name="At">When the client noticed the change.</param>
-/// <param name="CompleteThrough">If the server closed the connection and no byte was lost: a zxid that it had applied before.</param>
+/// <param name="CompleteThrough">
+/// If the server closed the connection and no byte was lost, the zxid up to which all watch events must have arrived.
+/// </param>
 internal sealed record ObservedSession(
     int Client, SessionChange What, SessionId Session, int Connection, ServerId Server, TimeSpan Timeout, TrueTime Asked, TrueTime At,
     Zxid CompleteThrough = default)

@@ -56,7 +56,7 @@ internal sealed class Operation
     /// <summary>Whether the reply came from a server in read-only mode.</summary>
     public bool IsReadOnly { get; internal set; }
 
-    /// <summary>Whether the member answered without a leader, also if the request is a write, a sync or a ping.</summary>
+    /// <summary>Whether the member answered without a leader, even if the request is a write, a sync or a ping.</summary>
     public bool IsLocal => IsReadOnly || Answer?.Error == ErrorCode.SessionClosedRequireSaslAuth;
 
     public bool WasSent => Connection != 0;

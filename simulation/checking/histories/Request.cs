@@ -41,7 +41,7 @@ internal abstract record Request(OpCode Op, string Path)
         OpCode Op, Zxid Seen, IReadOnlyList<string> Data, IReadOnlyList<string> Exist, IReadOnlyList<string> Child,
         IReadOnlyList<string> Persistent, IReadOnlyList<string> Recursive) : Request(Op, "");
 
-    /// <summary>An auth. From its reply on, the connection has the identity.</summary>
+    /// <summary>An auth request. The connection has the identity once the reply is sent.</summary>
     public sealed record Auth(string Scheme, byte[] Credentials) : Request(OpCode.Auth, "");
 
     public sealed record Sasl(string Token) : Request(OpCode.Sasl, "");
@@ -51,7 +51,9 @@ internal abstract record Request(OpCode Op, string Path)
     /// <summary>A request with only an opcode: ping, closeSession, whoAmI, or an unknown type.</summary>
     public sealed record Plain(OpCode Op) : Request(Op, "");
 
-    /// <summary>A request that is refused for its form, in any state (kernel/docs/protocol.md#malformed-input).</summary>
+    /// <summary>
+    /// A request that is rejected as malformed, regardless of the tree's state (kernel/docs/protocol.md#malformed-input).
+    /// </summary>
     public sealed record Malformed(OpCode Op, bool TakesZxid = false, ErrorCode Error = ErrorCode.MarshallingError) : Request(Op, "");
 
     /// <summary>Whether the request goes through the log and, if it is next in its session, uses a zxid even when it fails.</summary>

@@ -17,7 +17,8 @@ internal sealed class ConnectionIdentities(ServiceRules rules)
 
     /// <summary>Applies an answered request.</summary>
     /// <returns>
-    /// The result that authentication gives, or null if it lets the request pass. ConnectionLoss means that there must be no reply.
+    /// The reply code if authentication decides it, or null if the request proceeds normally. ConnectionLoss means that no reply is
+    /// allowed.
     /// </returns>
     public ErrorCode? Apply(Operation operation) => operation.Request switch
     {

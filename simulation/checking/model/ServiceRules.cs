@@ -24,7 +24,7 @@ internal sealed record ServiceRules(Settings Settings, Limits Limits)
             UsesOlderSetWatches = client => FleetClient.Runs(scenario.Clients[IndexOf(client)]),
         };
 
-        // A fleet has a further number for each process, and a computer with user code for each client that the code creates.
+        // Each fleet process and each client created by user code has its own number. Map it back to the scenario's client.
         int IndexOf(int client) => (client - 1) % scenario.Clients.Count;
     }
 }

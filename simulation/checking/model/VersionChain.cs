@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>A value that is valid from a zxid on, linked to the previous value. The chain returns the state at any zxid.</summary>
+/// <summary>A value and the zxid at which it took effect, linked to the previous value, so that any past state can be read.</summary>
 internal sealed class VersionChain<T>(Zxid from, T? value, VersionChain<T>? before) where T : class
 {
     public Zxid From => from;

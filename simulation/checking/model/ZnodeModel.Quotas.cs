@@ -24,7 +24,7 @@ internal sealed partial class ZnodeModel
             PutStats(quota + PathRules.QuotaStats, NumberIn(stats, "count") + count, NumberIn(stats, "bytes") + bytes);
     }
 
-    /// <summary>Counts the subtree of a quota, if a new znode is its stats znode.</summary>
+    /// <summary>If a new znode is a quota's stats znode, initializes it with the subtree's current usage.</summary>
     private void InitializeStats(string path)
     {
         if (!path.StartsWith(PathRules.Quota + "/", StringComparison.Ordinal)

@@ -25,7 +25,9 @@ internal sealed partial class ZnodeModel
 
     private static string Shown(ProvenIdentity proof) => $"{proof.Scheme}:{(proof.Scheme == "digest" ? proof.Id.Split(':')[0] : proof.Id)}";
 
-    /// <summary>Returns a text as a client decodes its echo. A surrogate comes back as three bytes that are no UTF-8.</summary>
+    /// <summary>
+    /// Returns a string as the client decodes it after the server echoes it. Each surrogate becomes three invalid UTF-8 bytes.
+    /// </summary>
     private static string Echoed(string text) => text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
         ? string.Concat(text.Select(static unit => char.IsSurrogate(unit) ? "\ufffd\ufffd\ufffd" : unit.ToString()))
         : text;

@@ -5,7 +5,7 @@ internal sealed partial class ZnodeModel
 {
     private const long TtlMax = (1L << 40) - 1;
 
-    /// <summary>The reserve of a limit, in 64ths of it.</summary>
+    /// <summary>The reserved share of each limit, in 64ths.</summary>
     private const int WholeReserve = 2;
 
     private Undo? _undo;   // during a multi

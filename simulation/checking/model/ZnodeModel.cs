@@ -13,7 +13,7 @@ internal sealed partial class ZnodeModel
     private readonly Dictionary<string, VersionChain<Znode>> _znodes = [];
     private readonly Dictionary<SessionId, VersionChain<ModelSession>> _sessions = [];
     private readonly List<ZnodeChange> _changes = [];
-    private readonly Dictionary<Acl, int> _aclUses = [];   // a list without uses takes space until the end of its transaction
+    private readonly Dictionary<Acl, int> _aclUses = [];   // an unused ACL counts against the limits until its transaction ends
     private ReplicatedLimits _limits = new(int.MaxValue, int.MaxValue, int.MaxValue, int.MaxValue, long.MaxValue,
         int.MaxValue, int.MaxValue, long.MaxValue, int.MaxValue);   // until the log sets them
     private int _openSessions, _count;
@@ -41,7 +41,7 @@ internal sealed partial class ZnodeModel
 
     public List<SessionId> OpenSessions => [.. _sessions.Keys.Where(id => Current(id) is not null)];
 
-    /// <summary>Returns the number of <see cref="Changes"/> up to a zxid.</summary>
+    /// <summary>Returns the number of <see cref="Changes"/> up to and including the given zxid.</summary>
     public int ChangesThrough(Zxid zxid)
     {
         var (low, high) = (0, _changes.Count);
@@ -50,7 +50,10 @@ internal sealed partial class ZnodeModel
         return low;
     }
 
-    /// <summary>Returns the zxid before the first change of a znode or its children, among those from a zxid on.</summary>
+    /// <summary>
+    /// Returns the zxid just before the first change to a znode or its child list at or after <paramref name="from"/>, or the last zxid if
+    /// there is no such change.
+    /// </summary>
     public Zxid UnchangedThrough(string path, Zxid from)
     {
         var through = Zxid;
@@ -75,7 +78,8 @@ internal sealed partial class ZnodeModel
         switch (entry.Kind)
         {
             case CommandKind.NoOp:
-                // Since July 2026 the clock chooses the first counter of an ensemble (kernel/docs/design/statemachine.md#the-first-term).
+                // If the clock reads July 2026 or later, it determines a new cluster's first zxid counter
+                // (kernel/docs/design/statemachine.md#the-first-term).
                 Zxid = new(entry.Term, Zxid == Zxid.Zero && entry.Time.Milliseconds > 1_782_864_000_000 ? entry.Zxid.Counter : 0);
                 return null;
             case CommandKind.Limits:
@@ -109,7 +113,10 @@ internal sealed partial class ZnodeModel
         }
     }
 
-    /// <summary>Returns to the tree of a zxid, and deletes its ephemerals with another. No session is open, so no watch fires.</summary>
+    /// <summary>
+    /// Rolls the tree back to <paramref name="copied"/>, and deletes its ephemerals at <paramref name="deletions"/>. No session is open, so
+    /// no watch fires.
+    /// </summary>
     public void Restore(Zxid copied, Zxid deletions)
     {
         var changes = _changes.Count;

@@ -2,11 +2,15 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of the healed phase, in which no fault is left, but no disk is repaired. While the clients work, each member that can start
-/// must catch up and serve a new client. Then a bare majority must do without the leader, which shows that its voters count.
+/// must catch up and serve a new client. Then a bare majority must serve with the leader cut off, which shows that each remaining voter
+/// counts toward the quorum.
 /// </summary>
 internal sealed class Availability(World world) : Checker
 {
-    /// <summary>A member may have had a snapshot under way, and need a newer one. Any more mean that catching up starts over.</summary>
+    /// <summary>
+    /// A member may finish a snapshot transfer that was in flight, and then need a newer snapshot. A third means that catch-up keeps
+    /// restarting.
+    /// </summary>
     private const int SnapshotsMax = 2;
 
     private const int ClientBytesMin = 32 << 10;
@@ -14,7 +18,9 @@ internal sealed class Availability(World world) : Checker
     /// <summary>The number under which the diagram records the partition. The faults of the scenario count from 0.</summary>
     private const int PartitionNumber = -1;
 
-    /// <summary>The session timeout that a new client requests. It then waits for a slow member, and does not start over.</summary>
+    /// <summary>
+    /// The session timeout that a new client requests. It is long, so that the client waits for a slow member instead of reconnecting.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly int[] _snapshots = new int[world.Scenario.Servers];   // installed under the present leader
@@ -25,7 +31,7 @@ internal sealed class Availability(World world) : Checker
     /// <summary>The last time at which this phase kept voters cut off.</summary>
     public TrueTime LastFault { get => _isPartitioned ? world.Now : field; private set; }
 
-    /// <summary>Returns whether a server is a current member, and has not proved unable to start as that member.</summary>
+    /// <summary>Returns whether a server must serve clients: it is a current member, can start, and has that member's disk id.</summary>
     public bool MustServe(MemberComputer server)
     {
         if (server.IsGivenUp || _membership.Find(server.Id) is not { } listed)
@@ -34,7 +40,10 @@ internal sealed class Availability(World world) : Checker
         return !isDiskKnown || listed.Matches(server.Server!.Identity.DiskId);
     }
 
-    /// <summary>Runs the phase up to the final rest. The calm must have ended with a leader. Returns false after a violation.</summary>
+    /// <summary>
+    /// Runs the healed phase, except for the final wait for convergence. The calm must have ended with a leader. Returns false after a
+    /// violation.
+    /// </summary>
     public bool Run()
     {
         _membership = world.Leader!.Server!.Membership;
@@ -61,7 +70,10 @@ internal sealed class Availability(World world) : Checker
             Report($"All faults have ended, but member {member} has installed {SnapshotsMax + 1} snapshots of one leader.");
     }
 
-    /// <summary>Cuts off as many voters as a majority can spare: the leader, and then the core, which the calm has needed.</summary>
+    /// <summary>
+    /// Partitions off as many voters as the quorum can spare, and checks that the rest still serve. The leader goes first, then the core
+    /// members, which the calm phase has already tested.
+    /// </summary>
     private bool ServeWithBareMajority()
     {
         var voters = world.Members.Where(server => MustServe(server) && _membership.IsVoter(server.Id)).ToList();
@@ -103,11 +115,11 @@ internal sealed class Availability(World world) : Checker
         world.QuorumHealth.Update();
     }
 
-    /// <summary>Gives each server a client that knows no other, and waits until their writes are acknowledged.</summary>
+    /// <summary>Starts one client pinned to each server, and waits until their writes are acknowledged.</summary>
     private bool ServeNewClients(IReadOnlyList<MemberComputer> servers, string situation)
     {
         if (world.Actors.Count == 0)
-            return true;   // new clients need the computer of another
+            return true;   // new clients run on an existing client's machine
         var began = world.Now;
         var clients = servers.Where(MustServe).Where(HasRoom).Select(server => (Server: server, Computer: StartNewClient(server))).ToList();
         var unserved = clients.Where(client => MustServe(client.Server) && !client.Computer.IsFinished).Select(static it => it.Server);
@@ -126,7 +138,7 @@ internal sealed class Availability(World world) : Checker
     private bool HasRoom(MemberComputer server) =>
         server.Limits.Connections > world.Actors.Count && server.Limits.ClientBytes >= ClientBytesMin;
 
-    /// <summary>Starts a process on the computer of the first client. Its number follows those of all fleets and witnesses.</summary>
+    /// <summary>Starts a client process on the first client's machine, numbered above all fleet processes and witnesses.</summary>
     private ActorComputer StartNewClient(MemberComputer server)
     {
         var host = world.Actors[0];

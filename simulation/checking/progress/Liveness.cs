@@ -1,20 +1,20 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The one place that computes when progress is due (docs/liveness.md), and the checker of the properties that need nothing else. All
-/// conditions and limits follow from the scenario and from what the world saw. What a server says of itself can only count against it.
+/// Computes all liveness deadlines (docs/liveness.md), and checks the properties that depend only on them. Conditions and limits derive
+/// from the scenario and the simulator's own observations. A server's self-reported state can only tighten them.
 /// </summary>
 internal sealed class Liveness(World world) : MemberChecker
 {
-    /// <summary>The election timeouts for which a member may remember a delay, and the doublings that a delay may cause.</summary>
+    /// <summary>How many election timeouts a delay may keep a member's timeout raised, and how many times it may double it.</summary>
     private const int MemoryTimeouts = 66, Doublings = 3;
 
-    /// <summary>The timeouts that an election may take: up to three until a member starts it, and as many for a second attempt.</summary>
+    /// <summary>The election timeouts allowed for an election: up to three before a member starts it, and three for a retry.</summary>
     private const int ElectionTimeouts = 6;
 
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    /// <summary>When a member last was not leaderless, was not stopping, and heard its leader or a follower.</summary>
+    /// <summary>The last times at which a member had a leader, was not stopping, and heard from its leader or a follower.</summary>
     private record struct LastSeen(TrueTime Led, TrueTime NotStopping, TrueTime Heard, bool HadLeader = false, bool MustStop = false);
 
     private readonly List<TouchReport> _touches = [];
@@ -29,19 +29,19 @@ internal sealed class Liveness(World world) : MemberChecker
     private LogIndex _committed;
     private long _lostFrames, _load, _demand;
 
-    /// <summary>Whether something is due that the end of the calm phase must wait for.</summary>
+    /// <summary>Whether the calm phase must continue because some required progress is still outstanding.</summary>
     public bool IsPending { get; private set; }
 
-    /// <summary>The longest step that the world saw: a frame in transit, a wait for a busy member, and a disk request.</summary>
+    /// <summary>The worst-case latency of one hop: the longest observed network transit, wait for a busy member and disk request.</summary>
     public TimeSpan Hop => world.Network.LongestTransit + world.Members.Max(static it => it.LongestWait + it.Disk.LongestRequest);
 
-    /// <summary>The time that the core has to come to rest. Each election may wait for two raised timeouts.</summary>
+    /// <summary>The time allowed for the core to converge. Each election may wait for two raised timeouts.</summary>
     public TimeSpan RestLimit => world.Scenario.Calm + 6 * (AllowedTimeout - _settings.ElectionTimeout);
 
-    /// <summary>The shortest calm phase. A long calm lasts until raised timeouts must have come down.</summary>
+    /// <summary>The minimum length of the calm phase. A long calm allows raised election timeouts to return to normal.</summary>
     public TimeSpan CalmMin => world.Scenario.HasLongCalm && world.Scenario.Members > 1 ? 1.3 * Memory : TimeSpan.Zero;
 
-    /// <summary>The time in which a leader that cannot apply must be replaced, also if its first transfer fails.</summary>
+    /// <summary>The time limit for replacing a leader that cannot apply entries. It allows for one failed leadership transfer.</summary>
     public TimeSpan HandoverLimit => OnAnyClock(6 * AllowedTimeout) + Slack;
 
     private TimeSpan Slack => Second + 20 * Hop;
@@ -53,8 +53,12 @@ internal sealed class Liveness(World world) : MemberChecker
     /// <summary>The longest election timeout that the recent delays and elections justify.</summary>
     private TimeSpan AllowedTimeout => _settings.ElectionTimeout * (1 << _raisedUntil.Count(until => until > world.Now));
 
-    /// <summary>Returns the time under a working leader in which a session must be closed, if its timer needs a given span.</summary>
-    /// <remarks>After a pause the leader reads for up to a second, twice. A transfer of leadership delays its entries.</remarks>
+    /// <summary>
+    /// Returns the time limit for expiring a session whose timer runs for the given span. Only time with a working leader counts.
+    /// </summary>
+    /// <remarks>
+    /// After a pause, the leader drains its sockets twice for up to a second each. A leadership transfer also delays its entries.
+    /// </remarks>
     public TimeSpan ExpiryLimit(TimeSpan span) => OnAnyClock(span + 2 * Second + 2 * _settings.ElectionTimeout) + Slack;
 
     /// <summary>
@@ -91,7 +95,7 @@ internal sealed class Liveness(World world) : MemberChecker
         link.IsKeptAlive && link.UnreadFor <= OnAnyClock(link.UnreadForMax)
         && world.Now - TrueTime.Later(link.ThrottledSince, link.ServedAt) <= OnAnyClock(link.Member.Settings.MaxSessionTimeout);
 
-    /// <summary>Records a ping in the inbox of a member. It must keep its session alive if it can reach the leader in time.</summary>
+    /// <summary>Records a ping in the inbox of a member. The ping must keep its session alive if it can reach the leader in time.</summary>
     public void PingArrived(ClientLink link)
     {
         var (member, at, term) = (link.Member, world.Now, link.Member.Term);
@@ -152,7 +156,9 @@ internal sealed class Liveness(World world) : MemberChecker
             world.HistoryCheckers.Expiry.TouchArrived(session, leader.Id, leader.Posted);
     }
 
-    /// <summary>Records that a member reads a frame of another. A long silence of leader or follower justifies a longer timeout.</summary>
+    /// <summary>
+    /// Records that a member read a peer frame. A long gap between leader and follower justifies a longer election timeout.
+    /// </summary>
     private void FrameRead(MemberComputer member, ServerId from, PeerKind kind)
     {
         if (kind == PeerKind.ClientsWait && SettledSince(world.Members[world.NodeOf(from)]) + Second > world.Now)
@@ -169,7 +175,7 @@ internal sealed class Liveness(World world) : MemberChecker
             Justify(OnAnyClock(4 * silence) - 3 * member.Settings.HeartbeatInterval);
     }
 
-    /// <summary>Checks a connection that its server closes. A server that goes on serving first answers a close that took effect.</summary>
+    /// <summary>Checks that a server that is still serving replies to a successful closeSession before it closes the connection.</summary>
     public override void Closes(MemberComputer member, ClientLink link)
     {
         world.HistoryCheckers.Expiry.ClosedByServer(link.Session, link.Id);
@@ -209,10 +215,10 @@ internal sealed class Liveness(World world) : MemberChecker
             Justify(_settings.ElectionTimeoutMax);
     }
 
-    /// <summary>Counts a disk request as load, like a frame or a further kilobyte in it.</summary>
+    /// <summary>Counts a disk request as one unit of load, the same as a peer frame or a kilobyte of its payload.</summary>
     public void CountLoad() => _load++;
 
-    /// <summary>Counts a request of a client or a reply to it, which justifies load.</summary>
+    /// <summary>Counts a client request or reply. Client traffic raises the load that members are allowed to generate.</summary>
     public void CountDemand(int bytes) => _demand += 1 + bytes / 1024;
 
     /// <inheritdoc/>
@@ -284,7 +290,7 @@ internal sealed class Liveness(World world) : MemberChecker
             since = TrueTime.Later(since, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
         foreach (var member in majority)
         {
-            // A leader takes on no non-member during a change, so a removed observer has no leader until the change is complete.
+            // A leader accepts no non-members during a reconfig, so a removed observer has no leader until the change is complete.
             if (world.Leader?.Server!.Membership is { IsJoint: true } joint && joint.Find(member.Id) is null)
                 _leftOutAt[member.Node] = now;
             var due = TrueTime.Later(since, _leftOutAt[member.Node]);
@@ -297,7 +303,10 @@ internal sealed class Liveness(World world) : MemberChecker
                 OnAnyClock(3 * AllowedTimeout) + Slack, leader, "has led a healthy majority, but has committed nothing");
     }
 
-    /// <summary>Takes the allowed timeout for the next election, or a shorter one if no member of the majority claims a longer.</summary>
+    /// <summary>
+    /// Updates the timeout used for the election deadline: the longest in the majority, capped at the allowed timeout. It never shrinks
+    /// while there is no leader.
+    /// </summary>
     private void TrackElectionTimeout(MemberComputer[] majority, bool hasLeader)
     {
         var claimed = majority.Select(static member => member.Server!.ElectionTimeout).DefaultIfEmpty().Max();
@@ -321,7 +330,7 @@ internal sealed class Liveness(World world) : MemberChecker
             Demand("RaisedTimeout", SettledSince(member), Slack, member, "keeps a raised election timeout, but has seen no such delay");
     }
 
-    /// <summary>Compares the load of the last second with heartbeats, and with what each request and each session can cause.</summary>
+    /// <summary>Checks that the last second's load does not keep exceeding a budget for heartbeats, client requests and sessions.</summary>
     private void InspectLoad(TrueTime now, TimeSpan limit)
     {
         var heartbeats = world.Members.Max(static member => Second / member.Settings.HeartbeatInterval);
@@ -333,7 +342,9 @@ internal sealed class Liveness(World world) : MemberChecker
         _load = _demand = 0;
     }
 
-    /// <summary>Reports what has been owed since a time for longer than a limit. Returns whether it is owed at all.</summary>
+    /// <summary>
+    /// Reports a violation if required progress has been outstanding beyond the limit. Returns whether it is outstanding.
+    /// </summary>
     private bool Demand(string property, TrueTime since, TimeSpan limit, MemberComputer member, string what, ClientLink? link = null)
     {
         if (since + limit < world.Now)
@@ -350,6 +361,6 @@ internal sealed class Liveness(World world) : MemberChecker
             _raisedUntil[doublings] = world.Now + Memory;
     }
 
-    /// <summary>Returns a span that is long enough for the largest drift that a clock of a member has had.</summary>
+    /// <summary>Lengthens a span to allow for the largest drift that any member's clock has had.</summary>
     private TimeSpan OnAnyClock(TimeSpan span) => span / (1 - world.Members.Max(static member => member.Clock.LargestDrift) / 1e6);
 }

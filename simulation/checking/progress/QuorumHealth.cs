@@ -1,9 +1,9 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// What the world sees of the ensemble's health: which voters are a healthy majority, and which members a working leader can reach. They
-/// are connected in both directions, with disks at full speed. If the membership changes, any server may be a voter, so all are needed
-/// except for the <see cref="AbsentServers"/>.
+/// The simulator's view of cluster health: which voters are a healthy majority, and which members a working leader can reach. They are
+/// connected in both directions, with disks at full speed. If the membership changes, any server may be a voter, so all are needed except
+/// for the <see cref="AbsentServers"/>.
 /// </summary>
 internal sealed class QuorumHealth(World world)
 {
@@ -22,13 +22,13 @@ internal sealed class QuorumHealth(World world)
     /// <summary>The time at which the members that a working leader can reach have last changed.</summary>
     public TrueTime ChangedAt { get; private set; }
 
-    /// <summary>The sum of all times with a working leader. A pause or another fault stops this clock, and does not reset it.</summary>
+    /// <summary>The total time with a working leader. A fault pauses this clock, but does not reset it.</summary>
     public TimeSpan LedTime => _ledBefore + (_led == 0 ? TimeSpan.Zero : world.Now - ChangedAt);
 
     /// <summary>Returns whether a member is a healthy leader that can reach a majority, or is reached by it.</summary>
     public bool IsLed(MemberComputer member) => (_led >> member.Node & 1) != 0;
 
-    /// <summary>Returns whether a member belongs to that majority.</summary>
+    /// <summary>Returns whether a member belongs to the healthy majority.</summary>
     public bool IsInMajority(MemberComputer member) => (_majority >> member.Node & 1) != 0;
 
     private bool IsProgressPossible =>
@@ -46,7 +46,10 @@ internal sealed class QuorumHealth(World world)
         Since = _majority != 0 ? world.Now : TrueTime.Never;
     }
 
-    /// <summary>Finds the members of a working leader. A failpoint can delay a member for as long as it is enabled.</summary>
+    /// <summary>
+    /// Returns a bit mask of the working leader and the members that it reaches, or 0 without a majority. Members with an enabled failpoint
+    /// are excluded, because it can delay them indefinitely.
+    /// </summary>
     private UInt128 FindLed(int voters)
     {
         if (world.Leader is not { Switches.IsAnyEnabled: false } leader || !CanVote(leader) || !IsProgressPossible)
@@ -66,7 +69,9 @@ internal sealed class QuorumHealth(World world)
 
     private int Unneeded => Outsiders + world.AbsentServers.Count;
 
-    /// <summary>The number of servers that neither their file nor their folder names, and that have lost no disk. None is needed.</summary>
+    /// <summary>
+    /// The number of unwiped servers that appear in neither their own configuration file nor their stored membership. No quorum needs them.
+    /// </summary>
     private int Outsiders =>
         world.Orchestrator is { } orchestrator ? world.Members.Count(member => orchestrator.HasNoLine(member) && !member.IsWiped) : 0;
 

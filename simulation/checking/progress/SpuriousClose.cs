@@ -2,14 +2,14 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of closed connections. A member that has been settled for a while closes a client's connection only for a reason that the
-/// world has seen, too: in what the client has sent, in the state of its session, or in the member's limits. A leader change is
-/// not a reason, so the rule still applies to established connections for a while after the member has lost its leader.
+/// simulator can verify: the client's input, the session's state, or the member's limits. A leader change is not a reason, so the rule
+/// still applies to established connections for a while after the member has lost its leader.
 /// </summary>
 internal sealed class SpuriousClose(World world) : MemberChecker
 {
     private readonly Dictionary<SessionId, (TrueTime Previous, TrueTime Last)> _attachedAt = [];
     private readonly Dictionary<LogIndex, TrueTime> _firstAppliedAt = [];
-    private readonly HashSet<SessionId> _closing = [];   // by a decision that may not be committed yet
+    private readonly HashSet<SessionId> _closing = [];   // sessions whose expiry is decided, but may not be committed yet
     private readonly TrueTime[] _installedAt = new TrueTime[world.Scenario.Servers];
     private readonly bool[] _mustStop = new bool[world.Scenario.Servers];
     private readonly TrueTime[] _nextSampleAt = new TrueTime[world.Scenario.Servers];
@@ -91,11 +91,15 @@ internal sealed class SpuriousClose(World world) : MemberChecker
     private bool WasJustSettled(MemberComputer member) =>
         _lastSettledAt[member.Node] is { } at && world.Liveness.MustAwaitLeader(member, at) && !member.Server!.HasReleasedState;
 
-    /// <summary>Returns whether a member still lacks an entry from before it was settled. <see cref="Availability"/> bounds that.</summary>
+    /// <summary>
+    /// Returns whether a member still lacks an entry from before it was settled. <see cref="Availability"/> limits the catch-up time.
+    /// </summary>
     private bool IsCatchingUp(MemberComputer member) =>
         _firstAppliedAt.GetValueOrDefault(member.AppliedIndex.Next, TrueTime.Never) < world.Liveness.SettledSince(member);
 
-    /// <summary>Returns whether a member closes all its connections. Other checkers judge whether it may fail or wait.</summary>
+    /// <summary>
+    /// Returns whether a member has a reason to close all its connections. Other checkers verify that the reason is legitimate.
+    /// </summary>
     private bool HasReason(MemberComputer member) =>
         _mustStop[member.Node] || _installedAt[member.Node] == world.Now || world.StoppedWrites.HaveStopped
         || member.Server!.State == ServerState.Failed || member.IsTakingOver;

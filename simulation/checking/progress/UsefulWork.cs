@@ -10,7 +10,9 @@ internal readonly record struct UsefulWork(int Writes, bool IsStalled, long? Acq
 /// <summary>Measures the <see cref="UsefulWork"/> of a run. It reports no violation.</summary>
 internal sealed class UsefulWorkMeter(World world) : Checker
 {
-    /// <summary>The memory that a tree must release between two inspections. A deleted ACL releases less without compaction.</summary>
+    /// <summary>
+    /// The drop in tree memory between two inspections that indicates a compaction. Deleting an ACL frees less than this.
+    /// </summary>
     private const int CompactedBytesMin = 64 << 10;
 
     private readonly long[] _retainedBytes = new long[world.Scenario.Servers];

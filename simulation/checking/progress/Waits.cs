@@ -3,7 +3,9 @@ namespace Quorate.Simulation.Checking;
 /// <summary>What a member or a client is waiting for, and when it last made progress.</summary>
 internal sealed record Wait(string Text, TrueTime Since);
 
-/// <summary>The explanation of a liveness failure. It reads a client's wait from the wire, so it needs no help from the program.</summary>
+/// <summary>
+/// Explains liveness failures. It infers what a client is waiting for from its traffic, so the program need not cooperate.
+/// </summary>
 internal static class Waits
 {
     private const int ListedMax = 10;
@@ -26,7 +28,7 @@ internal static class Waits
         return string.Join(' ', repairs.Concat(memberships.Select(MembershipText)).Prepend(finding));
     }
 
-    /// <summary>Returns what keeps a member from having the leader's state, or null if it has it.</summary>
+    /// <summary>Returns why a member has not caught up with the leader, or null if it has.</summary>
     public static Wait? Of(MemberComputer member, World world) =>
         Obstacle(member, world.Leader) is { } obstacle ? new($"{member.Name} {obstacle}", member.ProgressedAt) : null;
 

@@ -11,7 +11,9 @@ namespace Quorate.Simulation.Checking;
 /// <param name="report">Reports a violation.</param>
 internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool> answers, Action<string> report)
 {
-    /// <summary>More calls than the longest ejection lasts, and then so many that chance skips no instance in all of them.</summary>
+    /// <summary>
+    /// How many consecutive calls may skip a healthy instance: enough to outlast the longest ejection and to rule out chance.
+    /// </summary>
     private const int PassesMax = 400;
 
     private readonly SortedDictionary<int, Known> _known = [];
@@ -24,10 +26,10 @@ internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool>
 
         public bool IsListed => VanishedAt == Instant.Never;
 
-        /// <summary>Whether the caller has had to rely on it since it vanished.</summary>
+        /// <summary>Whether the caller has had to fall back on the instance since it vanished from the list.</summary>
         public bool IsNeeded { get; set; }
 
-        /// <summary>When its last call failed; null if that was answered.</summary>
+        /// <summary>When the last call to the instance failed; null if the last call succeeded.</summary>
         public Instant? FailedAt { get; set; }
 
         public int Passes { get; set; }
@@ -48,7 +50,7 @@ internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool>
                 _known[listing.Value] = new() { Listing = listing };
     }
 
-    /// <summary>Handles an instance of which the caller has learned that it stopped in order.</summary>
+    /// <summary>Forgets an instance once the caller has learned of its graceful shutdown.</summary>
     public void Drained(int number) => _known.Remove(number);
 
     /// <summary>Checks a call, with the instances that it has tried in order.</summary>

@@ -11,8 +11,8 @@ internal sealed class HerdEffect : Checker
     /// <param name="watches">The number of watches.</param>
     /// <param name="permits">The number of permits.</param>
     /// <param name="ruledOut">
-    /// The number of znodes that have turned out to be later. At the end of the counter only reads tell the order, so a contender may read
-    /// that many more while it searches for its predecessors.
+    /// The number of znodes that were read and turned out to be successors. Once the sequence counter is exhausted, names no longer give
+    /// the order, so a contender must read extra znodes to find its predecessors.
     /// </param>
     public void Watched(string client, int watches, int permits, int ruledOut = 0)
     {

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of mutual exclusion for locks, read-write locks, semaphores and leadership. Two clients may not hold the same lock if each
-/// would act after a check of its own clock, in true time and whatever they have been notified of. Exclusive locks must also be granted in
-/// the order in which the znodes were created.
+/// The checker of mutual exclusion for locks, read-write locks, semaphores and leadership. At no instant of true time may two conflicting
+/// holders both find their lease valid on their own clocks, regardless of the notifications that they have received. Exclusive locks must
+/// also be granted in the order in which the znodes were created.
 /// </summary>
 /// <remarks>
 /// This holds while no clock differs from true time by more than clients assume (kernel/docs/design.md#the-fence). With a larger drift

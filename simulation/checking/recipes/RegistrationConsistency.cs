@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of registrations. An instance that believes to be registered has a znode of its own session, at the zxid of its newest
+/// The checker of registrations. An instance that believes it is registered has a znode of its own session, at the zxid of its newest
 /// reply. At the end all running instances are registered, whatever happened to their znodes and sessions (S-56, S-58).
 /// </summary>
 /// <param name="history">The committed history.</param>
@@ -12,7 +12,7 @@ internal sealed class RegistrationConsistency(CommittedHistory history) : Commit
     /// <summary>Adds an instance with its path and a function that returns its current session, or null while it has none.</summary>
     public void AddRegistrant(string path, Func<SessionId?> session) => _registrants[path] = session;
 
-    /// <summary>Checks an instance that believes to be registered.</summary>
+    /// <summary>Checks an instance that believes it is registered.</summary>
     /// <param name="path">The path of the instance.</param>
     /// <param name="session">Its session.</param>
     /// <param name="seen">The zxid of the reply on which the belief is based.</param>

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker for two masters. A program acts on a resource only before its own fence, and no program acts with an older token after
+/// The checker for stale leaders. A program acts on a resource only before its own fence, and no program acts with an older token after
 /// another has acted with a newer one, even if the resource would refuse it. Each resource has its own checker.
 /// </summary>
 /// <remarks>

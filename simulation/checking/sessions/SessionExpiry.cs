@@ -3,8 +3,8 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of session expiry. A session does not expire too early: before its client's fence, which is the sending time of the newest
 /// confirmed request plus the timeout, less the possible clock drift. No leader closes it after a ping that reached any member in time, or
-/// while a touch waits in its inbox. And it does not expire too late: one leader needs one timeout of silence, and several need three.
-/// While a member keeps clients waiting, the session must live for three further timeouts, and may not live longer.
+/// while a touch waits in its inbox. And it does not expire too late: after one timeout of silence under a stable leader, or three across
+/// leader changes. While a member keeps clients waiting, the session must live for three further timeouts, and may not live longer.
 /// </summary>
 /// <remarks>
 /// Leaders measure the silence of a session. A dead session expires in bounded time if each leader stays for most of the session timeout.
@@ -13,7 +13,7 @@ namespace Quorate.Simulation.Checking;
 /// Requests are confirmed by the replies to writes, syncs, pings and session handshakes (kernel/docs/design.md#the-fence). A new session
 /// timeout moves the fence only when the client learns of it. A server that does not read from a connection keeps its session open
 /// (kernel/docs/design/flow.md#throttled-connections), since it cannot hear a client that sends much and reads slowly.
-/// <see cref="Liveness"/> says how much time counts, and which pings.
+/// <see cref="Liveness"/> decides which periods and which pings count.
 /// </para>
 /// </remarks>
 /// <param name="history">The committed history.</param>
@@ -37,7 +37,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public TimeSpan SilentFrom { get; set; }    // in led time: the last touch, or the end of a too short leadership
         public TimeSpan TimerFrom { get; set; }     // in led time: when the leader last had a reason to restart its timer
         public TrueTime Fence { get; set; }
-        public Dictionary<ServerId, long> TouchPositions { get; } = [];   // of its last timely touch in the inbox of each leader
+        public Dictionary<ServerId, long> TouchPositions { get; } = [];   // per leader, the inbox position of the last timely touch
         public (ConnectionId Connection, TrueTime Until, Predicate<ServerId>? Binds) Ping { get; set; }   // the last one that came in time
         public TrueTime? TimedOut { get; set; }     // when a leader last decided to close it
         public TrueTime Expired { get; set; } = TrueTime.Never;
@@ -54,7 +54,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     private readonly Dictionary<(int Client, int Connection), TimeSpan> _timeouts = [];
     private readonly Dictionary<int, TrackedSession> _sessionOfClient = [];
     private TimeSpan _electedAt;   // on the clock that runs only while there is a working leader
-    private TimeSpan? _clientsWaitedAt;   // on the same clock
+    private TimeSpan? _clientsWaitedAt;   // also measured in time with a working leader
 
     /// <summary>The number of sessions that were open at the last inspection.</summary>
     public int OpenCount => _open.Count;
@@ -93,15 +93,17 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
 
     /// <summary>Records a ping in the inbox of a member. If it came in time, it counts however late it is read.</summary>
     /// <param name="link">The connection.</param>
-    /// <param name="reachesLeader">Returns when a leader has it at the latest.</param>
-    /// <param name="binds">Returns whether a leader that closes the session had to know of it.</param>
+    /// <param name="reachesLeader">Returns the latest time at which the ping reaches a leader.</param>
+    /// <param name="binds">Returns whether the given leader must have known of the ping when it expired the session.</param>
     public void PingArrived(ClientLink link, Func<TrueTime> reachesLeader, Predicate<ServerId> binds)
     {
         if (_sessions.TryGetValue(link.Session, out var watched) && watched.Fence is var fence && rules.Now() < fence)
             watched.Ping = (link.Id, rules.Now() + rules.AtFastestClock(watched.Granted), it => reachesLeader() < fence && binds(it));
     }
 
-    /// <summary>Records that the server closed a connection. A ping behind the request that caused this is never read.</summary>
+    /// <summary>
+    /// Records that the server closed a connection. Its last ping no longer counts, because the server may never have read it.
+    /// </summary>
     public void ClosedByServer(SessionId session, ConnectionId connection)
     {
         if (_sessions.TryGetValue(session, out var watched) && watched.Ping.Connection == connection)
@@ -126,10 +128,10 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// <summary>Records that a member keeps clients waiting, or that a report of it arrives late.</summary>
     public void ClientsWait() => _clientsWaitedAt = rules.LedTime();
 
-    /// <summary>Checks the decision to close a session of a leader that must know that clients wait.</summary>
+    /// <summary>Checks that a leader that must know of waiting clients has postponed the session's expiry for long enough.</summary>
     public void TimedOutWhileClientsWait(SessionId session, ServerId leader, TrueTime electedAt)
     {
-        // From the fence on, an earlier leader may have used up the postponements.
+        // If this leader was elected at or after the fence, an earlier leader may have used up the postponements.
         if (!_sessions.TryGetValue(session, out var watched) || electedAt >= watched.Fence)
             return;
         if (rules.Now() < watched.Fence + rules.AtFastestClock(PostponedTimeouts * watched.Granted))
@@ -194,7 +196,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
 
     internal override void EntryCommitted(CommittedEntry entry)
     {
-        // A leader touches the session of a request that it appends, however long the request was under way. A wrong password does not
+        // A leader touches the session of a request that it appends, however long the request was in flight. A wrong password does not
         // count.
         if (entry is { Kind: CommandKind.Write or CommandKind.Attach or CommandKind.CloseSession, Answer: not ErrorCode.SessionExpired })
             TouchReported(entry.Session, mayBeLate: false);

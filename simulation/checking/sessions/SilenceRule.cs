@@ -2,8 +2,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of silence in the log. No ping or sync is confirmed while the committed log says that its session was silent when it was
-/// sent. A new leader would subtract that silence from the timeout, and expire the session before the client's fence.
-/// The leader relies on each write in the log to end the silence, so that must hold also for one that is refused or skipped.
+/// sent. A new leader would subtract that silence from the timeout, and expire the session before the client's fence. The leader relies on
+/// each write in the log to end the silence, so that must hold even for a write that is rejected or skipped.
 /// </summary>
 /// <remarks>The early expiry needs a new leader at that moment, and a client that then stays away. So the rule itself is checked.</remarks>
 internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker

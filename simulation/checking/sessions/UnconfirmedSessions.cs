@@ -10,10 +10,10 @@ namespace Quorate.Simulation.Checking;
 /// </remarks>
 internal sealed class UnconfirmedSessions(World world) : MemberChecker
 {
-    /// <summary>The heartbeat intervals by which a member may be late: to start its clock, to look, and for its timer.</summary>
+    /// <summary>The allowed lateness in heartbeat intervals: one each for starting the wait, the periodic check, and timer delay.</summary>
     private const int LateIntervals = 3;
 
-    /// <summary>How long a host that was late may read its sockets before it misses a response: a second, twice.</summary>
+    /// <summary>How long a delayed host may drain its sockets before it treats a response as missing: two rounds of one second.</summary>
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
 
     private readonly MemberTimes[] _members = new MemberTimes[world.Scenario.Servers];

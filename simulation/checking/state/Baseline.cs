@@ -8,7 +8,7 @@ internal sealed class Baseline(World world) : Checker
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Ends all clients, and lets time pass until nothing is left of them. The world must be at rest.</summary>
+    /// <summary>Stops all clients, and waits until the members have released all client state. The cluster must have converged.</summary>
     public void Run()
     {
         var served = world.Members.Where(IsServingMember).ToList();
@@ -33,7 +33,10 @@ internal sealed class Baseline(World world) : Checker
             Report(leftover);
     }
 
-    /// <summary>Also ends the new clients of the healed phase. It is repeated, because handshakes in flight still open sessions.</summary>
+    /// <summary>
+    /// Stops every connected client, including those of the healed phase, and expires all sessions. Call it repeatedly, because handshakes
+    /// in flight still open sessions.
+    /// </summary>
     private void CloseConnectionsAndSessions()
     {
         foreach (var link in world.Network.Clients.ToList())

@@ -13,7 +13,7 @@ internal sealed class StateInvariants(World world) : MemberChecker
     /// <summary>The cost of checking an empty state, in items.</summary>
     private const int FixedItems = 32;
 
-    /// <summary>The same allowance for the check of the tree, and what each znode or session costs besides its data, in bytes.</summary>
+    /// <summary>The per-batch budget for checking the tree, and the fixed cost of each znode or session, in bytes.</summary>
     private const int ContentBytesPerBatch = 64, BytesPerItem = 256;
 
     // The credit that each node has saved for its next check.

@@ -7,11 +7,12 @@ namespace Quorate.Simulation.Checking;
 /// installed (S-11), and neither refers to a snapshot that is deleted (S-42). A segment is opened in order: the earlier entries, its header
 /// and a tail mark that names it are each flushed before the next is written, and then its records follow without a gap or an overlap
 /// (kernel/docs/design/storage.md#segments). The journal keeps all entries after the oldest snapshot that is kept, and has flushed the last
-/// entry of a snapshot of its own member before the superblock names that snapshot. It never names one for which a request has failed.
+/// entry of a locally taken snapshot before the superblock names that snapshot. The superblock never names a snapshot with a failed write
+/// or flush.
 /// </summary>
 /// <remarks>
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
-/// that data is written again, and does not check it. It believes a disk that lies.
+/// that data is written again, and does not check it. It trusts every reported flush, even if the disk lied.
 /// </remarks>
 internal sealed class DiskFirst(World world) : MemberChecker
 {
@@ -36,7 +37,7 @@ internal sealed class DiskFirst(World world) : MemberChecker
         public Dictionary<ulong, LogIndex> SegmentEnds { get; } = [];
         /// <summary>The segment that was created last; 0 if there is none since the start.</summary>
         public ulong NewestSegment { get; set; }
-        /// <summary>The last entry of that segment, or the entry before its first record.</summary>
+        /// <summary>The last entry of the newest segment, or the preceding entry if the segment is empty.</summary>
         public LogPosition NewestSegmentEnd { get; set; }
         /// <summary>The segment that was flushed last.</summary>
         public ulong FlushedSegment { get; set; }
@@ -186,7 +187,9 @@ internal sealed class DiskFirst(World world) : MemberChecker
         }
     }
 
-    /// <summary>Returns whether a superblock adds a snapshot of the member itself. A received snapshot counts as a start.</summary>
+    /// <summary>
+    /// Returns whether a superblock adds a locally taken snapshot. A received snapshot would also change the start count.
+    /// </summary>
     private static bool NamesOwnSnapshot(SuperblockState state, SuperblockState? before) =>
         state.Starts == before?.Starts && state.Snapshot.Number != before.Snapshot.Number;
 

@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Checking;
 /// The checker of deletions: a member never deletes its last copy of anything (kernel/docs/design/storage.md#files-set-aside). After a
 /// failed read, a start changes nothing and does not succeed, unless the file is a segment that the snapshot contains. A member with a
 /// corrupt disk deletes a file only if it has set a copy aside, or holds the committed entries of the file elsewhere. It deletes a copy
-/// only if it holds all entries of the corrupt folder again, in the same history. The only voter of an ensemble begins no repair.
+/// only if it holds all entries of the corrupt data directory again, in the same history. The only voter of an ensemble begins no repair.
 /// </summary>
 /// <remarks>
 /// The checker reads the bytes that a disk has reported as flushed, and compares them with the committed log. A server can know no more:
@@ -14,7 +14,7 @@ namespace Quorate.Simulation.Checking;
 internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 {
     private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];     // by id: a corrupt disk at the last start
-    private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];   // the ends of the folders set aside
+    private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];   // last entry of each log set aside
     private readonly bool[] _lacksFile = new bool[byte.MaxValue + 1];   // by id: whether the last start failed to read a needed file
     private LogIndex _applied;
     private Membership? _membership;   // the last one that any member has applied
@@ -29,7 +29,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
             _setAside[member.Value] = null;
     }
 
-    /// <summary>Checks a server that has read its disk and takes part.</summary>
+    /// <summary>Checks that a server did not finish recovery after failing to read a required file.</summary>
     public override void Recovered(MemberComputer member)
     {
         if (_lacksFile[member.Id.Value])
@@ -70,7 +70,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
             _membership = Membership.Decode(membership);
     }
 
-    /// <summary>Returns whether a file is a segment, and a later one begins no later than right after a snapshot.</summary>
+    /// <summary>Returns whether a file is a journal segment that a snapshot fully covers, judging by a later segment's header.</summary>
     private static bool IsSegmentInSnapshot(SimDisk disk, DiskFile file)
     {
         if (file.Kind != DiskFileKind.Journal)

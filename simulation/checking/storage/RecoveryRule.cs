@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
-/// member whose disk was never corrupted finds no loss, however it crashed. What a start counts as flushed survives a loss of power.
+/// member whose disk was never corrupted finds no loss, however it crashed. Entries that recovery counts as flushed survive a power loss.
 /// </summary>
 internal sealed class RecoveryRule(World world) : MemberChecker
 {
@@ -11,7 +11,9 @@ internal sealed class RecoveryRule(World world) : MemberChecker
     /// <inheritdoc/>
     public override void Wiped(ServerId member) => _acknowledged[member.Value] = LogIndex.Zero;
 
-    /// <summary>Checks a server that has read its disk. After a kill, it also reads data that only the operating system has.</summary>
+    /// <summary>
+    /// Checks that a recovered log is durable. After a process kill, recovery can read unflushed data from the page cache.
+    /// </summary>
     public override void Recovered(MemberComputer member)
     {
         var end = member.Server!.Flushed;

@@ -1,13 +1,15 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of starts that do not happen. It copies what a loss of power would leave of a sound disk, mostly flips one bit, and starts a
-/// server on the copy. The server must find its vote, each committed entry that was flushed, and the state of the other members. It may
-/// report a loss in place of entries only if the bit has destroyed one, and may refuse to start only if it is alone.
+/// Checks recovery without restarting a member. It copies the flushed contents of an intact disk, usually flips one bit, and starts a
+/// throwaway server on the copy. That server must recover its vote, every flushed committed entry, and the same state as the other members.
+/// It may report data loss only if the flip destroyed an entry, and may refuse to start only if it is standalone
+/// or the scenario changes the membership.
 /// </summary>
 /// <remarks>
-/// The world does not notice a trial. So a trial can corrupt any file of any member, which <see cref="FaultAtlas"/> cannot allow, and it
-/// needs no crash at the right moment. Some trials follow a start that a disk error has ended, or find files of another release or history.
+/// A trial does not affect the simulation. So a trial can corrupt any file of any member, which <see cref="FaultAtlas"/> cannot allow, and
+/// it needs no crash at the right moment. Some trials follow a start that failed with a disk error, or find files of another release or
+/// history.
 /// </remarks>
 internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker, IDiskOwner
 {
@@ -61,7 +63,9 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         }
     }
 
-    /// <summary>Leaves out an import that was set aside. An operator must remove those files before a repair, too.</summary>
+    /// <summary>
+    /// Copies a member's flushed files, except for a set-aside import, which an operator must also remove before a repair.
+    /// </summary>
     private static (DiskFile Name, byte[] Bytes)[] CopyOf(MemberComputer member) =>
         Array.FindAll(member.Disk.Flushed(), static file => !file.Name.IsSetAside);
 
@@ -80,7 +84,10 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         }
     }
 
-    /// <summary>Gives a block of each file of a kind another version, or else another chain value. Returns whether there was any.</summary>
+    /// <summary>
+    /// Rewrites one block in each file of a kind with a valid checksum and the given format version, or with a different chain value if the
+    /// version is null. Returns whether any file was changed.
+    /// </summary>
     private bool Reseal((DiskFile Name, byte[] Bytes)[] files, DiskFileKind kind, uint? version)
     {
         var at = _rare.Below(2) * (kind == DiskFileKind.Superblock ? SuperblockImage.SlotBytes
@@ -99,7 +106,9 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         return found.Length > 0;
     }
 
-    /// <summary>Flips a bit in most trials, and says which. Half are in the newest file, and half at the end of their file.</summary>
+    /// <summary>
+    /// Flips a bit in most trials, and returns a description. Half the flips target the newest file, and half the end of a file.
+    /// </summary>
     private string FlipBit(DurableLog sound, (DiskFile Name, byte[] Bytes)[] files)
     {
         var kind = Swarm.Pick(ref _chance, DiskFileKind.Journal, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Snapshot,
@@ -121,7 +130,7 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
     private bool IsWhole(DurableLog sound) => DurableLog.Of(_disk!) is var left
         && left.HasAllUpTo(sound.Last) && (left.IsInSnapshot(LogIndex.Zero.Next) || left.NamedSnapshots.Count == 0);
 
-    /// <summary>Runs a new server until it has read the disk. Returns whether it takes part then.</summary>
+    /// <summary>Runs a new server through recovery. Returns whether recovery succeeded.</summary>
     private bool Start(MemberComputer member, bool requestsFail = false)
     {
         _requestsFail = requestsFail;

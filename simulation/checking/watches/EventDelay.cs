@@ -49,7 +49,7 @@ internal sealed class EventDelay(World world) : MemberChecker
             return "but the directory had been quiet";
         if (session is not null && FirstContenderIn(path, AppliedBeforeNow(member.Id)) == session)
             return "but its session owned the first ephemeral sequential child";
-        // A paused member is late without a fault of its own. So it is the deadline that counts.
+        // A paused member is late through no fault of its own, so check the deadline that it requested, not the send time.
         return member.BeforeBatch.Deadline - at > DelayMax ? "and did not ask to be called within a second" : null;
     }
 

@@ -148,7 +148,7 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         var model = CommittedHistory.Model;
         var facts = model.Changes;
         var end = model.ChangesThrough(through);
-        // Each process of a fleet has one watch. It skips the changes of other znodes, or the cost would be their product.
+        // Each fleet process has one watch. Skip changes to other znodes, or the cost would be processes times changes.
         if (connection.ChangesSeen is var next && next < end && connection.Table.OnlyPath is { } path)
             connection.ChangesSeen = Math.Clamp(model.ChangesThrough(model.UnchangedThrough(path, facts[next].Zxid)), next, end);
         for (; connection.ChangesSeen < end && !connection.Table.IsEmpty; connection.ChangesSeen++)
@@ -172,7 +172,10 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Length;
     }
 
-    /// <summary>Drops the unsent optional events among the first. Their watches then count as triggered without permission.</summary>
+    /// <summary>
+    /// Drops the optional events among the first <paramref name="first"/> due events. Their watches count as triggered but not delivered,
+    /// for lack of read permission.
+    /// </summary>
     /// <returns>The number of dropped events.</returns>
     private static int DropOptional(WatchingConnection connection, int first)
     {
@@ -236,8 +239,8 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
     }
 
     /// <summary>
-    /// Checks a path of the older form of setWatches. The real client restores nothing with it: a view asks what has changed since a zxid
-    /// of its choice, and does not keep the watches.
+    /// Checks one path of a legacy setWatches. Quorate's client does not use that opcode to restore watches: a view uses it to ask which
+    /// znodes have changed since a chosen zxid, and does not keep the watches.
     /// </summary>
     private void Query(WatchingConnection connection, Operation operation, string path, WatchEvent? missed)
     {

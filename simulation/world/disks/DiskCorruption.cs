@@ -70,7 +70,7 @@ internal sealed class DiskCorruption(EventQueue events, FaultCounts counts, Rand
     /// <summary>Corrupts a whole file of a kind, as a broken file system or a careless operator does.</summary>
     /// <param name="files">The files of the disk.</param>
     /// <param name="kind">The kind of file.</param>
-    /// <param name="all">The files of all disks, of which one may take its place.</param>
+    /// <param name="all">The files of all disks, from which a replacement may be chosen.</param>
     public void Tamper(IEnumerable<SimFile> files, DiskFileKind kind, IEnumerable<SimFile> all)
     {
         if (files.Where(IsCandidate).ToArray() is not [.., var newest] own)
@@ -122,7 +122,7 @@ internal sealed class DiskCorruption(EventQueue events, FaultCounts counts, Rand
         return offset;
     }
 
-    /// <summary>Returns whether a flush of the file reports success without any effect, and records it.</summary>
+    /// <summary>Records a flush, and returns whether it lies: reports success without making the data durable.</summary>
     public bool Lies(SimFile? file)
     {
         if (file is null)

@@ -43,7 +43,7 @@ internal sealed class DurableLog
     public IEnumerable<(ulong Segment, LogPosition Entry)> ProvenRecords =>
         _records.Where(one => one.Record.Position.Index <= _proven).Select(static one => (one.Segment, one.Record.Position));
 
-    /// <summary>Reads the current content of a disk.</summary>
+    /// <summary>Reads only the flushed content of a disk.</summary>
     public static DurableLog Of(SimDisk disk) => new(disk, without: default, static file => file.Flushed());
 
     /// <summary>Reads a disk as a server does after a kill, with the writes that only the operating system has.</summary>
@@ -82,7 +82,7 @@ internal sealed class DurableLog
             .Select(static one => one.Record.Position);
     }
 
-    /// <summary>Returns whether the disk would still prove that the contents of a journal sector existed.</summary>
+    /// <summary>Returns whether recovery could detect the loss of a journal sector, because a mark proves that it was flushed.</summary>
     public bool IsProven(ulong segment, int sector)
     {
         if (sector * SimFile.SectorBytes < SegmentHeader.RecordsAt)

@@ -41,7 +41,9 @@ internal sealed class SimDisk(
     /// <summary>The factor by which all requests are slower.</summary>
     public int Slowness { get; set; } = 1;
 
-    /// <summary>Whether the stalls of its plan still happen. They last through the calm, and end with the other faults.</summary>
+    /// <summary>
+    /// Whether the disk plan's random stalls still occur. They continue through the calm phase, and stop in the healed phase.
+    /// </summary>
     public bool HasRandomStalls { get; set; } = true;
 
     /// <summary>Whether the disk is full, so that files cannot grow.</summary>
@@ -103,7 +105,7 @@ internal sealed class SimDisk(
     /// <summary>Calls a function once, before or after a flush of a kind of file. If it returns true, the power fails then.</summary>
     public void AwaitFlush(FaultCue cue, DiskFileKind kind, Func<bool> then) => _awaited.Add((cue, kind, then));
 
-    /// <summary>Lets the flushes that are requested from now on begin no earlier than at a time.</summary>
+    /// <summary>Holds back all new flushes until the given time.</summary>
     public void StallUntil(TrueTime end)
     {
         counts.Fired(FaultClass.DiskStall);
@@ -111,7 +113,7 @@ internal sealed class SimDisk(
         _lastStallEnd = TrueTime.Later(_lastStallEnd, end);
     }
 
-    /// <summary>Lets all requests for a kind of file that are made from now on begin no earlier than at a time.</summary>
+    /// <summary>Holds back all new requests for one kind of file until the given time.</summary>
     public void HangUntil(DiskFileKind kind, TrueTime end)
     {
         counts.Fired(FaultClass.DiskStall);
@@ -119,7 +121,7 @@ internal sealed class SimDisk(
         _lastStallEnd = TrueTime.Later(_lastStallEnd, end);
     }
 
-    /// <summary>Starts a request, at once or after a delay.</summary>
+    /// <summary>Starts a request, immediately or after a delay.</summary>
     public void Take(in Effect request, ReadOnlySpan<byte> bytes, TimeSpan after = default)
     {
         var begin = request.Kind == EffectKind.DiskFlush ? TrueTime.Later(events.Now + after, _stalledUntil) : events.Now + after;
@@ -172,7 +174,7 @@ internal sealed class SimDisk(
         _hasFailedChange = false;
     }
 
-    /// <summary>Drops the cached data that a failed flush has given up, as a host does before it reads the files.</summary>
+    /// <summary>Evicts cached sectors that a failed flush never wrote, as a host does before it reads the files.</summary>
     public void DropGivenUp()
     {
         foreach (var file in Files)
@@ -212,7 +214,7 @@ internal sealed class SimDisk(
     /// <summary>Returns the data that the disk would have after a loss of power.</summary>
     public (DiskFile Name, byte[] Bytes)[] Flushed() => [.. Files.Select(static file => (file.Name, file.Flushed()))];
 
-    /// <summary>Copies these data.</summary>
+    /// <summary>Saves a copy of the flushed data for <see cref="Revert"/>.</summary>
     public void Copy() => _copy = Flushed();
 
     /// <summary>Restores the copied data. This counts as a reason for a server to stop.</summary>
@@ -233,7 +235,7 @@ internal sealed class SimDisk(
         }
     }
 
-    /// <summary>Performs the writes and flushes of a command that runs before the server does.</summary>
+    /// <summary>Synchronously performs the writes and flushes of an offline command, such as a restore.</summary>
     public void PerformAtOnce(Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)
     {
         var effects = new Effects();

@@ -149,7 +149,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         TrimUnflushed(kept);
     }
 
-    /// <summary>Gives the sectors that a failed flush has given up the content that they have on the disk.</summary>
+    /// <summary>Reverts the sectors that a failed flush never wrote to their on-disk content.</summary>
     public void DropGivenUp()
     {
         var kept = 0;
@@ -208,7 +208,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return true;
     }
 
-    /// <summary>Returns the memory of a deleted file.</summary>
+    /// <summary>Returns a deleted file's memory to the pools.</summary>
     public void Release()
     {
         foreach (var (sector, durable) in _unflushed.AsSpan(0, Unflushed))
@@ -279,7 +279,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
             memory.Sectors.Return(durable);
     }
 
-    /// <summary>Keeps the first of the unflushed sectors. Usually there are none.</summary>
+    /// <summary>Shortens the list of unflushed sectors to the given length, and returns its array to the pool if it is empty.</summary>
     private void TrimUnflushed(int unflushed)
     {
         Unflushed = unflushed;

@@ -19,7 +19,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     private static readonly TimeSpan DetectionDelayMin = TimeSpan.FromMilliseconds(300), DetectionDelayMax = TimeSpan.FromSeconds(20);
 
-    /// <summary>The time after which TCP repeats an attempt that was ignored.</summary>
+    /// <summary>The delay before TCP retransmits a SYN that was dropped.</summary>
     private static readonly TimeSpan DialRetry = TimeSpan.FromSeconds(1);
 
     private enum Segment { Dial, Accept, Data, Close, Reset }
@@ -39,9 +39,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private readonly StreamBuffer _unread = new();
     private bool _isPaused, _isClosedByServer, _isFrameServed;
     private PendingLink? _pending;   // the connection as the gate knows it, until the first reply
-    private bool _hasAsked;   // bytes that follow an ignored attempt cause a reset
+    private bool _hasAsked;   // the client has sent data, which causes a reset if its SYN was dropped
     private long _pendingToClient;
-    private (long Replies, long Requests) _counted;   // in the memory of the member's host
+    private (long Replies, long Requests) _counted;   // the bytes currently charged to the host's client memory
     private TrueTime _readAt;   // when the client last read bytes, or had none to read
     private bool _stalls;
     private TrueTime _reportsProgressAt;
@@ -85,7 +85,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Whether the client has sent a ConnectRequest that does not ask for Quorate's extensions.</summary>
     public bool IsOfPlainClient { get; private set; }
 
-    /// <summary>Whether the member's host has delivered a request that ends the connection.</summary>
+    /// <summary>Whether the host has delivered a request after which the connection closes: closeSession or an unknown opcode.</summary>
     public bool HasSentLastRequest { get; private set; }
 
     /// <summary>Whether the client is connected, and waits for nothing but the reply to its closeSession.</summary>
@@ -121,7 +121,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>When the client last got a reply other than a pong, caught up with its replies, or began to wait.</summary>
     public TrueTime ServedAt { get; private set; }
 
-    /// <summary>Since when requests, read or not, have had no reply but pongs. Never if none waits or the client does not read.</summary>
+    /// <summary>
+    /// Since when the client's pending requests, including unread ones, have had no reply other than pongs. Never if none is pending, or if
+    /// the client is not reading its replies.
+    /// </summary>
     public TrueTime WaitsSince => HasRequests && !_stalls ? ServedAt : TrueTime.Never;
 
     private bool IsAdmitted => AdmittedAt != TrueTime.Never;
@@ -134,13 +137,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>The number of bytes that the member's host has received but not delivered.</summary>
     public int Unread => _unread.Length;
 
-    /// <summary>The bytes that have arrived, while the connection is at the gate.</summary>
+    /// <summary>The received bytes that are buffered while the connection waits at the admission gate.</summary>
     public ReadOnlySpan<byte> UnreadBytes => _unread.Bytes;
 
-    /// <summary>Whether the end of the connection has arrived at the gate. It lies behind the unread bytes.</summary>
+    /// <summary>Whether the client closed the connection while it waited at the admission gate with bytes still unread.</summary>
     public bool HasUnreadEnd { get; private set; }
 
-    /// <summary>A zxid up to which the client must have got all events, since the server has closed the connection in order.</summary>
+    /// <summary>After a graceful close by the server, the zxid up to which the client must have received all watch events.</summary>
     public Zxid CompleteThrough { get; private set; }
 
     public void Dial()
@@ -271,7 +274,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             world.HistoryCheckers.Expiry.Touched(Session);   // the connection may end before the next inspection
     }
 
-    /// <summary>Records that the oldest frame in the scheduler has had its turn.</summary>
+    /// <summary>Records that the scheduler has served this connection's oldest frame, which touches its session.</summary>
     public void RecordServed()
     {
         _isFrameServed = true;
@@ -295,7 +298,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         world.Pool.Return(buffer);
     }
 
-    /// <summary>Handles the end of the server or the client's program. If its computer still has power, it resets the connection.</summary>
+    /// <summary>
+    /// Handles the exit of the server or the client's program. If its computer still has power, it resets the connection.
+    /// </summary>
     public void Ended(Computer gone)
     {
         var side = gone == client ? 0 : 1;

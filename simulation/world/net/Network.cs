@@ -8,7 +8,7 @@ internal sealed class Network
     {
         public int Cuts;
         public TrueTime ClogUntil;
-        public TrueTime DelayedUntil;   // of data that a clog or a lookup holds back; later data of its connection wait behind it
+        public TrueTime DelayedUntil;   // when delayed data arrives; later data on the same connection queues after it
         public TrueTime LineFreeAt;
         public RandomStream Chance;
         public int CongestionMilliseconds, PacketLoss;
@@ -22,7 +22,7 @@ internal sealed class Network
     private readonly int _nodes;
     private readonly int _members;
     private readonly PeerLink[] _peers;
-    private readonly PeerLink?[] _diversions;   // the link that a member has to a stranger, by the member and the stranger's node
+    private readonly PeerLink?[] _diversions;   // links to a foreign cluster's members, indexed by local and remote node
     private readonly Dictionary<(int From, int To), (NetworkPlan Plan, TrueTime FreeAt)> _zoneLinks = [];
     private readonly LinkedList<ClientLink> _clients = [];
     private readonly List<(int From, int To, Fault Fault, TrueTime Until)> _filters = [];
@@ -69,7 +69,7 @@ internal sealed class Network
 
     public bool IsDiverted(int from, int to) => from < _members && to < _members && _diversions[from * _members + to] is not null;
 
-    /// <summary>Gives a member a link to a stranger, in place of its link to another member.</summary>
+    /// <summary>Replaces a member's link to a peer with a link to a member of a foreign cluster.</summary>
     public void Divert(int from, int to, PeerLink link)
     {
         _peers[from * _members + to].Suspend();
@@ -98,7 +98,7 @@ internal sealed class Network
     }
 
     /// <summary>
-    /// Returns how long a new connection waits for a name. Of two members, the member with the faster lookup opens the connection.
+    /// Returns how long a new connection waits for DNS. Of two members, the member with the faster lookup opens the connection.
     /// </summary>
     public TimeSpan LookUp(int from, int to)
     {
@@ -112,7 +112,7 @@ internal sealed class Network
         return wait;
     }
 
-    /// <summary>Returns when data sent now arrives. A member sends only when it has done the work of its batch so far.</summary>
+    /// <summary>Returns when data sent now arrives. A member's send is delayed by the CPU time that its batch has used so far.</summary>
     public TrueTime Arrival(int from, int to, int bytes)
     {
         ref var direction = ref _directions[from * _nodes + to];
@@ -173,7 +173,7 @@ internal sealed class Network
 
     public void EndSlowdown(int from, int to, Fault fault) => SlowdownOf(from, to, fault.Kind) -= fault.Amount;
 
-    /// <summary>Returns whether congestion or packet loss slows a link so much that chance cannot hide it for long.</summary>
+    /// <summary>Returns whether a link's congestion or packet loss is severe enough to be detected reliably.</summary>
     public bool IsClearlySlowed(int a, int b)
     {
         var congestion = SlowdownOf(a, b, FaultKind.Congest) + SlowdownOf(b, a, FaultKind.Congest);
@@ -208,7 +208,7 @@ internal sealed class Network
     public void Unfilter(int from, int to, Fault fault) =>
         _filters.RemoveAll(filter => (filter.From, filter.To, filter.Fault) == (from, to, fault));
 
-    /// <summary>Returns what happens to a frame because of its kind, and until when, or null if nothing does.</summary>
+    /// <summary>Returns the drop or hold fault that applies to a frame's kind, and its end time, or null.</summary>
     public (FaultKind How, TrueTime Until)? FilterOf(int from, int to, ReadOnlySpan<byte> frame)
     {
         foreach (var filter in _filters)
@@ -217,7 +217,7 @@ internal sealed class Network
         return null;
     }
 
-    /// <summary>Ends the clogging of a direction. Data that it has delayed still arrive at the planned end.</summary>
+    /// <summary>Ends the clogging of a direction. Data that is already delayed still arrives at the originally scheduled time.</summary>
     public void Unclog(int from, int to) => _directions[from * _nodes + to].ClogUntil = default;
 
     /// <summary>Returns the link that the first member has to the second.</summary>

@@ -5,9 +5,9 @@ namespace Quorate.Simulation.Net;
 /// up or goes down. Frames in transit are then lost.
 /// </summary>
 /// <remarks>
-/// The sides are 0 and 1. An epoch is a connection, and events of earlier epochs are ignored. A cut does not break the connection at once.
-/// Frames sent during the cut wait, and continue if the cut ends before it is detected.
-/// <para>The member on side 1 belongs to <c>other</c> if that is given: a wrong address or disk links two ensembles.</para>
+/// The sides are 0 and 1. An epoch is a connection, and events of earlier epochs are ignored. A cut does not break the connection
+/// immediately. Frames sent during the cut wait, and continue if the cut ends before it is detected. <para>The member on side 1 belongs to
+/// <c>other</c> if that is given: a wrong address or disk links two ensembles.</para>
 /// </remarks>
 internal sealed class PeerLink(World world, Network network, int a, int b, World? other = null) : IEventTarget, ILink
 {
@@ -188,8 +188,8 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
     }
 
     /// <summary>
-    /// Opens a connection if both members run, no direction is cut, and one has the address of the other. Otherwise the next change of
-    /// these tries again.
+    /// Opens a connection if both members run, no direction is cut, and one has the address of the other. Otherwise the attempt is repeated
+    /// when one of these conditions changes.
     /// </summary>
     private void Dial()
     {

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Net;
 
-/// <summary>A client's connection on its way through the gate of a member.</summary>
-/// <remarks>TLS has its cost and its round trip, but no bytes: the client's first bytes stand for its hello.</remarks>
+/// <summary>A client connection that is passing through a member's admission gate.</summary>
+/// <remarks>TLS is modeled only as CPU time and one round trip. The client's first bytes stand in for its ClientHello.</remarks>
 internal sealed class PendingLink : PendingConnection, IEventTarget
 {
     private const int TlsSteps = 2;
@@ -60,7 +60,7 @@ internal sealed class PendingLink : PendingConnection, IEventTarget
 
     public override void Dismiss() => _gate.Run(TimeSpan.Zero, () => _link.CloseByServer());
 
-    /// <summary>Handles the second message of the client's TLS, or the end that comes in its place.</summary>
+    /// <summary>Handles the client's second TLS handshake message, or its disconnect if it has given up.</summary>
     public void HandleEvent(int what, ulong subject, PooledBytes bytes)
     {
         if (!_link.IsOpenAtMember)

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Net;
 
-/// <summary>The part of a simulated host in the budget of clients (kernel/docs/design/flow.md#the-budget-of-clients).</summary>
+/// <summary>A simulated host's accounting for the client memory budget (kernel/docs/design/flow.md#the-budget-of-clients).</summary>
 /// <remarks>A reply takes memory until its client has read it, as if neither socket had a buffer.</remarks>
 internal sealed class SimClientMemory(MemberComputer member)
 {
@@ -23,7 +23,7 @@ internal sealed class SimClientMemory(MemberComputer member)
         _unreadRequests += requests;
     }
 
-    /// <summary>Returns the report for the server, if the scheduler has queued so many bytes.</summary>
+    /// <summary>Returns the buffer sizes to report to the server, including the bytes queued in the scheduler.</summary>
     public HostBuffers Measure(long queuedBytes) => HostBuffers.Rounded(_unreadReplies, 0, _unreadRequests + queuedBytes);
 
     /// <summary>Closes the clients that make no progress while memory is scarce. Call it at the end of a batch.</summary>

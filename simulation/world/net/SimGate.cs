@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Net;
 
 /// <summary>The real admission gate of a member's process, and the thread that accepts connections and runs their steps.</summary>
-/// <remarks>The thread has the same processor as the batches. While both have work, each runs at half of the speed.</remarks>
+/// <remarks>The thread shares one CPU with the server's batches. While both have work, each runs at half speed.</remarks>
 internal sealed class SimGate(MemberComputer member) : IEventTarget
 {
     private const int JobEnds = 0, TickIsDue = 1;
 
-    /// <summary>How often a paused thread looks whether the pause was cut short.</summary>
+    /// <summary>How often a paused thread checks whether the pause was cut short.</summary>
     private static readonly TimeSpan PauseCheck = TimeSpan.FromMilliseconds(100);
 
     private readonly Queue<(TimeSpan Work, Action Done)> _jobs = new();
@@ -19,7 +19,7 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
 
     public Instant Now => member.Clock.Read(World.Now).Instant;
 
-    /// <summary>Whether the system ignores an attempt to connect.</summary>
+    /// <summary>Whether the listen backlog is full, so that the operating system drops new connection attempts.</summary>
     public bool IsBacklogFull => _backlog.Count > Rules.Backlog;
 
     private World World => member.World;
@@ -53,7 +53,7 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
         return overlap;
     }
 
-    /// <summary>Lets the gate act on the calls since the last time.</summary>
+    /// <summary>Runs the gate's admission logic after a state change, and schedules its next tick if needed.</summary>
     public void Advance()
     {
         Rules.Advance(Now);
@@ -81,7 +81,10 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
         member.Wake();
     }
 
-    /// <summary>Accepts connections for up to the time of a step. A real host has a thread for each of the two.</summary>
+    /// <summary>
+    /// Accepts as many connections as fit in the duration of one handshake step. This approximates a real host, which has separate threads
+    /// for accepting and for handshakes.
+    /// </summary>
     private void AcceptNext()
     {
         if (_isAccepting || _backlog.Count == 0 || !Rules.MayAccept)

@@ -1,12 +1,15 @@
 namespace Quorate.Simulation.Net;
 
-/// <summary>The SASL mechanism of simulated hosts. Each token, except for the two below, proves the identity that it spells.</summary>
+/// <summary>
+/// The SASL mechanism of simulated hosts. Each token, except for the two below, authenticates the client, with the token itself as the
+/// identity.
+/// </summary>
 internal static class SimSasl
 {
     /// <summary>The token that gets a challenge, and the token that fails.</summary>
     public const string First = "", Wrong = "wrong";
 
-    /// <summary>Returns the <see cref="SaslStep"/> for a frame, or null if the frame is no well-formed sasl packet.</summary>
+    /// <summary>Returns the <see cref="SaslStep"/> for a frame, or null if the frame is not a well-formed SASL packet.</summary>
     public static Arena? Evaluate(ReadOnlySpan<byte> frame)
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op != OpCode.Sasl

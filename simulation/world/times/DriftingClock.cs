@@ -51,7 +51,7 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
         return new(_trueBase + span);
     }
 
-    /// <summary>Returns how far the clock has advanced at least in a span of true time, at its slowest rate so far.</summary>
+    /// <summary>Returns a lower bound on how far the clock advanced in a span of true time, using its slowest rate so far.</summary>
     public TimeSpan AdvanceAtLeast(TimeSpan span) => new(span.Ticks + span.Ticks * _lowestDrift / Million);
 
     public void SetDrift(TrueTime now, int drift)
