@@ -66,7 +66,7 @@ internal sealed class ClientEffects
 
     internal void Connect(ulong link, int server) => Add(new() { Kind = ClientEffectKind.Connect, Subject = link, Server = server });
 
-    /// <summary>Sends the whole frames written since the arena ended at <paramref name="start"/>, if any.</summary>
+    /// <summary>Sends the complete frames written to the arena from offset <paramref name="start"/>, if any.</summary>
     internal void Send(ulong link, int start)
     {
         var bytes = new Slice(start, Arena.Length - start);

@@ -20,18 +20,18 @@ internal enum ClientInputKind : byte
     /// </summary>
     Request,
     /// <summary>
-    /// Cancels request <see cref="ClientInput.Subject"/>. It is completed at once. If it was not sent, its outcome is "not executed" and it
-    /// is never sent; otherwise the outcome is unknown.
+    /// Cancels request <see cref="ClientInput.Subject"/>. It is completed immediately. If it was not sent, its outcome is "not executed"
+    /// and it is never sent; otherwise the outcome is unknown.
     /// </summary>
     Cancel,
     /// <summary>
-    /// Withdraws those of <see cref="ClientInput.Tickets"/> that wait for a connection. They are completed as after a lost connection, and
+    /// Withdraws the requests in <see cref="ClientInput.Tickets"/> that are waiting for a connection. They fail with ConnectionLoss and are
     /// never sent.
     /// </summary>
     WithdrawUnsent,
     /// <summary>
     /// The caller relies on the fence from now on. ZooKeeper servers do not confirm pongs, so only writes advance the fence. The client
-    /// then sends a write without effect whenever a quarter of the timeout has passed without a write.
+    /// then sends a no-op write whenever a quarter of the timeout has passed without a write.
     /// </summary>
     UseFence,
 }
@@ -40,7 +40,7 @@ internal enum ClientInputKind : byte
 internal readonly ref struct ClientInput
 {
     /// <summary>
-    /// The local instant, read after the input was received. Its clock continues while the computer is suspended
+    /// The local instant, read after the input was received. The clock keeps running while the machine is suspended
     /// (docs/design/client.md#suspended-computers).
     /// </summary>
     public required Instant Now { get; init; }

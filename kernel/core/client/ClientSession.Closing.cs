@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Clients;
 
-/// <summary>A client whose only work is to close the session of another client, whose process has ended.</summary>
+/// <summary>Close-only mode: the client's only job is to close the session of another client, whose process has exited.</summary>
 /// <remarks>
 /// It attaches the session and closes it. Unlike the owner of a session, it tries again when the connection is lost. It ends as
 /// <see cref="SessionState.Closed"/>, or as <see cref="SessionState.Expired"/> if the servers do not know the id with this password.

@@ -58,8 +58,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Whether a request can time out. A removal of watches that was sent cannot, because the host must learn whether the watches still
-    /// exist. It ends with its reply or with its connection.
+    /// Whether a request can time out. A removeWatches that has been sent cannot, because the host must learn whether the watches still
+    /// exist. It completes when its reply arrives or its connection is lost.
     /// </summary>
     private static bool CanTimeOut(in Request request) =>
         request.Ticket != Requests.NoTicket && request.TimesOutAt != Instant.Never

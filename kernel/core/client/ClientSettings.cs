@@ -6,7 +6,7 @@ internal sealed record ClientSettings
     /// <summary>The number of servers. The client numbers them from 0; the host knows their addresses.</summary>
     public int Servers { get; init; } = 1;
 
-    /// <summary>Whether the host knows the address of a server. It does not while the first lookup of its name lasts.</summary>
+    /// <summary>Whether the host knows a server's address. False while the first DNS lookup of its name is pending.</summary>
     public Predicate<int> HasAddress { get; init; } = static _ => true;
 
     /// <summary>The requested session timeout. The server may grant another.</summary>
@@ -20,22 +20,24 @@ internal sealed record ClientSettings
     /// <summary>How long after <see cref="ClientInput.CalledAt"/> a request times out.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>By how much the fence is brought forward, for a host whose timers can be late.</summary>
+    /// <summary>A safety margin that is subtracted from the fence, for a host whose timers can fire late.</summary>
     public TimeSpan FenceLead { get; init; }
 
-    /// <summary>Whether a member without a leader may serve the session. Such a session is only good for reads of any age.</summary>
+    /// <summary>
+    /// Whether a member without a leader may serve the session. Such a session can only read, and may see arbitrarily stale data.
+    /// </summary>
     public bool AcceptsReadOnly { get; init; }
 
-    /// <summary>The number of outstanding requests. Further ones are refused.</summary>
+    /// <summary>The maximum number of outstanding requests. Further requests are rejected.</summary>
     public int MaxOutstandingRequests { get; init; } = 10_000;
 
-    /// <summary>Bytes of requests that wait for a connection. Further ones are refused.</summary>
+    /// <summary>The maximum total size of the requests waiting for a connection. Further requests are rejected.</summary>
     public int WaitingBytesMax { get; init; } = 8 << 20;
 
-    /// <summary>The number of watched paths. A request that would watch more is refused.</summary>
+    /// <summary>The maximum number of watched paths. A request that would exceed it is rejected.</summary>
     public int WatchesMax { get; init; } = 100_000;
 
-    /// <summary>The number of credentials kept for the next connection. Further ones are refused.</summary>
+    /// <summary>The maximum number of credentials kept for reconnects. Further credentials are rejected.</summary>
     public int CredentialsMax { get; init; } = 64;
 
     /// <summary>

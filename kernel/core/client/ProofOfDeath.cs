@@ -1,35 +1,35 @@
 namespace Quorate.Kernel.Clients;
 
-/// <summary>The place in which a pid and a start time have a meaning.</summary>
+/// <summary>The scope within which pids and process start times can be compared.</summary>
 /// <param name="BootId">The id of the machine's current boot.</param>
 /// <param name="PidNamespace">The name of the PID namespace. Names repeat on other machines.</param>
 /// <param name="TimeNamespace">The name of the time namespace, which shifts start times; empty if it is not known.</param>
 internal readonly record struct ProcessScope(string BootId, string PidNamespace, string TimeNamespace);
 
-/// <summary>A process, among all processes of all machines. Its start time counts clock ticks since the boot.</summary>
+/// <summary>Identifies a process uniquely across machines. The start time is in clock ticks since boot.</summary>
 internal readonly record struct ProcessIdentity(ProcessScope Scope, int Pid, long StartTime);
 
 /// <summary>What a witness finds when it looks for a pid.</summary>
 /// <param name="Scope">The witness's own scope.</param>
-/// <param name="IsGone">Whether the operating system says that no process has the pid, or that the one that had it has ended.</param>
+/// <param name="IsGone">Whether the operating system reports that the pid does not exist, or that its process has exited.</param>
 /// <param name="StartTime">The start time of the process that has the pid; null if the witness cannot read it.</param>
 internal readonly record struct PidLookup(ProcessScope Scope, bool IsGone, long? StartTime);
 
-/// <summary>The decision whether a witness may close a session (hosts/docs/reference/session-files.md#what-counts-as-proof).</summary>
+/// <summary>Decides whether a witness may close a session (hosts/docs/reference/session-files.md#what-counts-as-proof).</summary>
 /// <remarks>
-/// A holder acts until its fence without asking anybody. So a close before the fence is safe only if the holder can never run again. A
-/// process that the witness cannot see may still run. Silence, a broken connection and a free file lock prove nothing either, so they are
-/// no inputs here.
+/// A lock holder keeps acting until its fence without contacting a server. So closing its session before the fence is safe only if the
+/// holder can never run again. A process that the witness cannot see may still run. Silence, a broken connection and a free file lock prove
+/// nothing either, so they are not considered here.
 /// </remarks>
 internal static class ProofOfDeath
 {
-    /// <summary>Returns whether a pid means the same to a witness as to the owner of a session.</summary>
-    /// <remarks>Another boot id may be that of an earlier boot, but also that of a running machine from which a file was copied.</remarks>
+    /// <summary>Returns whether a pid refers to the same process for the witness as for the session's owner.</summary>
+    /// <remarks>A different boot id does not prove a reboot: the session file may have been copied from another running machine.</remarks>
     public static bool CanSee(ProcessScope witness, ProcessScope owner) =>
         witness is { BootId.Length: > 0, PidNamespace.Length: > 0 }
         && witness.BootId == owner.BootId && witness.PidNamespace == owner.PidNamespace;
 
-    /// <summary>Returns whether the result of a look for the owner's pid proves that the owner has ended.</summary>
+    /// <summary>Returns whether the lookup of the owner's pid proves that the owner has exited.</summary>
     public static bool Exists(ProcessIdentity owner, PidLookup found) =>
         CanSee(found.Scope, owner.Scope) && (found.IsGone || IsPidReused(owner, found));
 

@@ -27,7 +27,7 @@ internal sealed partial class Requests(ClientSettings settings)
     /// <summary>The ticket of a request whose reply is ignored.</summary>
     public const ulong NoTicket = ulong.MaxValue;
 
-    /// <summary>The number of extra requests that the client itself may send: the end of the session, and writes for the fence.</summary>
+    /// <summary>The number of slots reserved for the client's own requests: closeSession, and the writes that advance the fence.</summary>
     private const int OwnRequestsMax = 4;
 
     private readonly Ring<Request> _queue = new(settings.MaxOutstandingRequests + OwnRequestsMax);
@@ -66,7 +66,7 @@ internal sealed partial class Requests(ClientSettings settings)
     /// <summary>Whether callers can send no further requests for now.</summary>
     public bool IsFull => Count >= settings.MaxOutstandingRequests;
 
-    /// <summary>Whether another write for the fence leaves room for the request that ends the session.</summary>
+    /// <summary>Whether another fence write would still leave a slot for closeSession.</summary>
     public bool HasRoomForFenceWrite => Count < settings.MaxOutstandingRequests + OwnRequestsMax - 1;
 
     /// <summary>Whether a record may wait for a connection.</summary>

@@ -5,9 +5,15 @@ namespace Quorate.Kernel.Clients;
 /// All timers follow from the newest <em>confirmed</em> request: an answered attach, write, sync or ping, because these answers prove
 /// contact with a leader. A read proves nothing, because any server answers it from its own memory. So a client that only reads still sends
 /// pings (docs/design/client.md#pings). It leaves a server that answers reads but not pings, because that server has lost the leader.
-/// <para>The fence counts from the instant at which the request was <em>sent</em>. The leader recorded the touch later, and waits for a
-/// whole timeout on a clock that is at most ρ fast. The client waits for timeout × (1 − ρ)/(1 + ρ) on a clock that is at most ρ slow. So
-/// the client reaches the fence before the session expires.</para>
+/// <para>The client must reach its fence before any leader can expire its session (the design document has the proof, including clock
+/// drift). So the fence counts from when the request was <em>sent</em>. Counting from the reply would allow two lock holders:</para>
+/// <list type="number">
+/// <item>A lock holder with a 10 s timeout pings at 0 s, and the leader restarts the session timer.</item>
+/// <item>The pong is delayed until 3 s, and then the holder is partitioned. It sets its fence to 13 s.</item>
+/// <item>At 10 s the session expires, and the next contender acquires the lock. Both act as the holder for 3 s.</item>
+/// </list>
+/// <para>Advancing the fence on reads fails in the same way, at a follower that is cut off from the leader. The simulator catches both
+/// mistakes, as the planted bugs <c>FenceFromReceipt</c> and <c>ReadsMoveFence</c>.</para>
 /// <para>Pongs of ZooKeeper servers prove nothing. With them, only the commit of a write proves that the leader still led. It does not
 /// prove that the leader has recorded a touch by the same write: followers report touched sessions separately, every half tick, in order
 /// with the requests that they forward. A request sent a quarter of the timeout earlier has been reported by then; that is at least half a

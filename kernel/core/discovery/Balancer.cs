@@ -18,7 +18,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// <summary>The longest ejection, in multiples of the first.</summary>
     public const int EjectionFactorMax = 6;
 
-    /// <summary>How long a success shows that an instance does not hang.</summary>
+    /// <summary>How long a successful call counts as evidence that the instance is not hung.</summary>
     private static readonly TimeSpan SuccessLasts = TimeSpan.FromMilliseconds(500);
 
     private readonly List<Callee<T>> _candidates = [];
@@ -96,10 +96,13 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     private static bool IsInUse(Callee<T> callee) =>
         callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false };
 
-    /// <summary>Instances without a weight share the calls equally, when they get any.</summary>
+    /// <summary>Instances with weight 0 share the calls equally when they are used as a fallback.</summary>
     private static int ShareOf(Callee<T> callee) => Math.Max(1, callee.Listing.Weight);
 
-    /// <summary>Whether a ready instance with a weight can take the call. Its ejection does not overrule a weight of 0.</summary>
+    /// <summary>
+    /// Whether a ready instance with a positive weight can take the call. A listed instance counts even while it is ejected, so an ejection
+    /// does not send traffic to instances with weight 0.
+    /// </summary>
     private bool HasWeighted(Func<T, bool>? filter, Func<T, bool>? suspectFilter)
     {
         for (var i = 0; i < table.Callees.Count; i++)
@@ -169,7 +172,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         return spare >= 0;
     }
 
-    /// <summary>Takes the candidates in turn, so that one round finds any that works again.</summary>
+    /// <summary>Picks the candidates round-robin, so that one round finds any instance that has recovered.</summary>
     private Callee<T> LeastRecentlyCalled()
     {
         var oldest = _candidates[0];
@@ -180,8 +183,8 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     }
 
     /// <summary>
-    /// Draws two candidates by weight. The second wins if, even with this call, it has no more calls for its weight than the first. So the
-    /// weights alone decide while the load is low.
+    /// Power of two choices: draws two candidates by weight. The second wins if, even with this call, it has no more calls for its weight
+    /// than the first. So the weights alone decide while the load is low.
     /// </summary>
     private Callee<T> LessLoadedOfTwo()
     {

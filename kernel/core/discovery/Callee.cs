@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Discovery;
 /// <param name="Status">Its status.</param>
 /// <param name="Weight">Its share of the calls. With 0, it is called only if no ready instance has a weight.</param>
 /// <param name="Zone">Its zone, or null.</param>
-/// <param name="Value">What the host needs for a call.</param>
+/// <param name="Value">The host's data for calling the instance.</param>
 internal sealed record Listing<T>(string Id, Zxid Created, string[] Addresses, ServiceStatus Status, int Weight, string? Zone, T Value);
 
 /// <summary>Whether the registry still lists an instance.</summary>
@@ -15,10 +15,11 @@ internal enum Presence : byte
 {
     Listed,
     /// <summary>
-    /// The instance is gone without draining, and gets no calls. It becomes a suspect if enough other instances vanish too.
+    /// The instance has disappeared from the registry without draining, and gets no calls. It becomes a suspect if enough other instances
+    /// vanish too.
     /// </summary>
     Vanished,
-    /// <summary>The instance is gone, but the fault may be the registry's.</summary>
+    /// <summary>The instance is no longer listed, but may still be running, because the registry may be at fault.</summary>
     Suspect,
 }
 
@@ -49,7 +50,7 @@ internal sealed class Callee<T>(Listing<T> listing)
     /// <summary>When an ejected instance is tried again.</summary>
     public Instant TrialAt { get; set; }
 
-    /// <summary>The number of the newest call of this instance.</summary>
+    /// <summary>The number of the latest call to this instance.</summary>
     public long LastCall { get; set; }
 
     /// <summary>The number of the call that succeeded last, and when it did.</summary>

@@ -9,7 +9,10 @@ internal sealed record DiscoverySettings
     /// <summary>The longest time for which an instance is used after it has vanished.</summary>
     public TimeSpan SuspectTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The time within which instances vanish together. Sessions that lose the ensemble at once expire one by one.</summary>
+    /// <summary>
+    /// The window in which vanished instances are counted together. Sessions that lose the cluster simultaneously still expire at different
+    /// times.
+    /// </summary>
     public TimeSpan VanishWindow { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The length of a first ejection.</summary>

@@ -2,18 +2,18 @@ namespace Quorate.Kernel.Discovery;
 
 /// <summary>The instances of a service that a caller may use: those that the registry lists, and the suspects.</summary>
 /// <remarks>
-/// A znode vanishes when its instance dies, but also when the instance only loses the ensemble. The caller cannot tell the two apart. So it
-/// believes the registry while that costs little: as long as the vanished instances are at most a third of those that it could call.
-/// Beyond that they become suspects, and the caller's own calls decide.
+/// A znode vanishes when its instance dies, but also when the instance merely loses contact with the cluster. The caller cannot tell the
+/// two apart. So it trusts the registry as long as the vanished instances are at most a third of those that it could call. Beyond that they
+/// become suspects, and the caller's own calls show whether they are alive.
 /// </remarks>
 internal sealed class InstanceTable<T>(DiscoverySettings settings)
 {
-    /// <summary>The most unlisted instances that are kept. A program that crashes in a loop leaves a new id each time.</summary>
+    /// <summary>The maximum number of unlisted instances to keep. A crash-looping service leaves a new id behind on each restart.</summary>
     public const int UnlistedMax = 10_000;
 
     private List<Callee<T>> _callees = [];
 
-    /// <summary>The listed instances in the order of their list, then the others, newest first. None of them drains.</summary>
+    /// <summary>The listed instances in registry order, then the unlisted ones, newest first. Draining instances are excluded.</summary>
     public IReadOnlyList<Callee<T>> Callees => _callees;
 
     /// <summary>When <see cref="UpdateUnlisted"/> is due.</summary>
@@ -68,7 +68,7 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
         return added;
     }
 
-    /// <summary>Forgets an instance that has stopped in order, although no list has shown it as draining.</summary>
+    /// <summary>Forgets an instance that has shut down gracefully, although no list has shown it as draining.</summary>
     public void RemoveDrained(string id) => _callees.RemoveAll(callee => callee.Listing.Id == id);
 
     /// <summary>Forgets the unlisted instances at addresses that another service has registered. Returns whether there were any.</summary>
@@ -76,7 +76,7 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
         _callees.RemoveAll(callee => callee.Presence != Presence.Listed && addresses.Overlaps(callee.Listing.Addresses)) > 0;
 
     /// <summary>
-    /// Forgets the unlisted instances whose time is over, and decides which of the rest are suspects. Call it at
+    /// Forgets the unlisted instances that have timed out, and decides which of the rest are suspects. Call it at
     /// <see cref="NextDeadline"/>, and when an ejection begins or ends.
     /// </summary>
     public void UpdateUnlisted(Instant now)

@@ -63,7 +63,7 @@ internal static class Hash64
         return tail;
     }
 
-    /// <summary>Returns both halves of a product, combined.</summary>
+    /// <summary>Returns the XOR of the high and low halves of the 128-bit product.</summary>
     /// <remarks>
     /// The low half is multiplied separately, because the compiler would pass it through memory. Without an instruction for the high half,
     /// as in the native program for x86-64, <c>Math.BigMul</c> is a call that is not inlined.
@@ -85,7 +85,9 @@ internal static class Hash64
         return aHigh * bHigh + (firstMiddle >> 32) + (secondMiddle >> 32);
     }
 
-    /// <summary>A keyed hash of growing prefixes. It reads each byte once, so all levels of a path cost as much as one.</summary>
+    /// <summary>
+    /// An incremental keyed hash. It reads each byte once, so hashing every ancestor of a path costs no more than hashing the path.
+    /// </summary>
     public struct Prefixes(ulong key)
     {
         private readonly ulong _key = key;

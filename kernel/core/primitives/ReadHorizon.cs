@@ -61,6 +61,8 @@ internal struct ReadHorizon(Instant began)
         return _horizon;
     }
 
-    /// <summary>Returns when a silence that exceeds its timeout at <paramref name="due"/> can be acted on, as far as is known.</summary>
+    /// <summary>
+    /// Returns the earliest time at which a session timeout due at <paramref name="due"/> can be acted on, given the delays so far.
+    /// </summary>
     public readonly Instant EffectiveDeadline(Instant due) => due <= _horizon ? due : Instant.Later(due, _readAt);
 }

@@ -2,7 +2,9 @@ namespace Quorate.Kernel.Primitives;
 
 internal sealed partial class Ring<T>
 {
-    /// <summary>The items, oldest first, without counting <see cref="Visits"/>. A check must not change the work of a server.</summary>
+    /// <summary>
+    /// The items, oldest first, without counting <see cref="Visits"/>. Invariant checks must not affect the server's work count.
+    /// </summary>
     public UncountedItems Uncounted => new(this);
 
     /// <summary>Returns an item without counting a visit.</summary>

@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Primitives;
 
-/// <summary>Searches in lists. They take no other sequence, because the order of a hash table is undefined.</summary>
+/// <summary>
+/// Search helpers for lists. They do not accept IEnumerable, because a hash table's enumeration order is not deterministic.
+/// </summary>
 internal static class Searches
 {
     public static bool Exists<T>(this IReadOnlyList<T> items, Predicate<T> matches)

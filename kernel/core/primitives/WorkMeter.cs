@@ -1,10 +1,12 @@
 namespace Quorate.Kernel.Primitives;
 
 /// <summary>A count of work in bytes touched: copied, hashed, compared or parsed (docs/design/limits.md#work).</summary>
-/// <remarks>The count is local to a member. It may delay work or close a connection, but decides no outcome of an entry.</remarks>
+/// <remarks>
+/// The count is local to a member. It may delay work or close a connection, but never affects the result of applying an entry.
+/// </remarks>
 internal sealed class WorkMeter
 {
-    /// <summary>The bytes that a visit to an item counts: a cache line.</summary>
+    /// <summary>The work charged for visiting an item: one cache line.</summary>
     public const int ItemBytes = 64;
 
     /// <summary>The work so far.</summary>

@@ -33,11 +33,11 @@ internal sealed partial class Contender
     /// <summary>Creates the queue's path and missing ancestors as containers, which are deleted when they become empty.</summary>
     private void CreateParents(RecipeEffects effects)
     {
-        // The client may never have room for all creates at once, so those that it has accepted are not repeated.
+        // The client's request limit may be too low for all creates together, so a retry skips the levels that were already accepted.
         var skipped = _retriedParent ?? 0;
         _parentsFrom = _lastTicket + 1;
         _retriedParent = null;
-        _lastTicket += skipped;   // so the distance of a ticket from _parentsFrom is the level of its ancestor
+        _lastTicket += skipped;   // keeps (ticket - _parentsFrom) equal to the ancestor's level
         CreateContainers((int)skipped, effects);
         _parentsTo = _lastTicket;
     }
@@ -67,11 +67,19 @@ internal sealed partial class Contender
         }
     }
 
-    /// <summary>
-    /// Searches for the znode of a create whose reply was lost. After an attach, a list shows the znode if it was ever created. The sync
-    /// comes first because the new server may be behind the former server. The sync is repeated only if it failed, since the client may
-    /// have room for one request only.
-    /// </summary>
+    /// <summary>Finds out whether a create whose reply was lost took effect, by listing the queue for the contender's prefix.</summary>
+    /// <remarks>
+    /// A contender must never have two znodes in the queue. A sequential create is not idempotent, so simply retrying it would deadlock the
+    /// queue (planted bug <c>CreatedTwice</c>):
+    /// <list type="number">
+    /// <item>The create is committed as lock-7, but the connection drops before the reply.</item>
+    /// <item>The client resumes its session and retries. It gets lock-8, and waits for lock-7.</item>
+    /// <item>Nobody releases lock-7, so all later contenders are blocked for as long as the session lives.</item>
+    /// </list>
+    /// <para>The search is conclusive, because the old create can no longer be applied once the session has been attached again. A sync
+    /// comes first, because the new server may be behind the previous one. It is repeated only if it failed, since the client may allow
+    /// only one outstanding request.</para>
+    /// </remarks>
     private void Search(RecipeEffects effects)
     {
         if (_needsSync)
@@ -107,7 +115,9 @@ internal sealed partial class Contender
         _deleting = Request(OpCode.Delete, effects, start);
     }
 
-    /// <summary>Reads and watches a znode with getData, because exists would leave a watch on a deleted znode that never returns.</summary>
+    /// <summary>
+    /// Reads and watches a znode with getData. If the znode is already deleted, exists would leak a watch that never fires.
+    /// </summary>
     private ulong Watch(ReadOnlySpan<byte> name, RecipeEffects effects)
     {
         var start = effects.Writer.Position;

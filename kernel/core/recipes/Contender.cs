@@ -38,7 +38,7 @@ internal sealed partial class Contender
     private bool _isWatched;             // the znode exists, belongs to this session and is watched
     private bool _isQueueStale = true;   // the queue has changed since it was listed, or was never listed
     private bool _isListed;              // the predecessors come from a list with the contender's znode, or from the local queue
-    private bool _wasFenced;             // no predecessor was left when the fence was reached
+    private bool _wasFenced;             // it was the contender's turn, but the fence had been reached
     private bool _isOverloaded;          // no requests are sent until the pause is over
     private bool _isLastTry;             // the timeout has passed, but it is not known yet whether the lock is free
     private ErrorCode _parentError;
@@ -99,7 +99,9 @@ internal sealed partial class Contender
         _ => Instant.Never,
     };
 
-    /// <summary>Whether a server has said which contenders there are. If not, a timeout says nothing about other holders.</summary>
+    /// <summary>
+    /// Whether a reply has shown the state of the queue. If not, a timeout does not imply that someone else holds the lock.
+    /// </summary>
     public bool HasSeenQueue { get; private set; }
 
     /// <summary>
@@ -114,7 +116,7 @@ internal sealed partial class Contender
     /// <summary>Whether the lock was acquired, and no step has ended it yet.</summary>
     public bool IsHolder => _phase == Phase.Holding;
 
-    /// <summary>What the contender shares with the others of its session and path. Set it before the first reply.</summary>
+    /// <summary>The state shared with the session's other contenders on this path. Set it before the first reply.</summary>
     public LocalQueue LocalQueue { get; set; } = new();
 
     /// <summary>How many znodes at the end of the path are probably missing. Set it before the first step.</summary>

@@ -22,8 +22,8 @@ internal sealed record ContenderSettings
     public Instant WaitUntil { get; init; } = Instant.Never;
 
     /// <summary>
-    /// The latest instant to find out whether the lock is free, if <see cref="WaitUntil"/> has passed before. So a timeout of zero succeeds
-    /// if the lock is free. It has no effect without a connection.
+    /// The deadline for finding out whether the lock is free, once <see cref="WaitUntil"/> has passed. This lets a timeout of zero acquire
+    /// a free lock. It has no effect while disconnected.
     /// </summary>
     public Instant TryUntil { get; init; } = Instant.Origin;
 }

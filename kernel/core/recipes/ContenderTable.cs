@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Recipes;
 /// The fence moves with each pong, and is the same for all holders. So the fence is not among the timers: the holders are only counted, and
 /// searched once the fence is reached. All results are copies, because the driver changes the table while it goes through them.
 /// </remarks>
-/// <typeparam name="TOwner">What the driver keeps for each contender.</typeparam>
+/// <typeparam name="TOwner">The driver's state for each contender.</typeparam>
 internal sealed partial class ContenderTable<TOwner>
 {
     private readonly List<Entry?> _slots = [];
@@ -64,7 +64,7 @@ internal sealed partial class ContenderTable<TOwner>
         contender.LocalQueue = queue;
     }
 
-    /// <summary>Follows the state of a contender after each of its steps, and removes it when it is over.</summary>
+    /// <summary>Updates the indexes after each step of a contender, and removes the contender once it has finished.</summary>
     public void Stepped(Contender contender)
     {
         if (!_entries.TryGetValue(contender, out var entry))

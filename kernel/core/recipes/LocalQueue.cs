@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// What the contenders of one session on one path know of each other. It saves the lists of a long queue (docs/design/client.md#recipes).
-/// It records only contenders that exclude all others.
+/// State shared by one session's contenders on one path, which lets them avoid listing a long queue (docs/design/client.md#recipes). It
+/// records only exclusive contenders.
 /// </summary>
 internal sealed class LocalQueue
 {

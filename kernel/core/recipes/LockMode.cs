@@ -69,7 +69,7 @@ internal sealed class LockMode
         return false;
     }
 
-    /// <summary>Whether the znode of a contender is that of a leader or of a plain lock.</summary>
+    /// <summary>Whether a znode name belongs to an election or a plain lock.</summary>
     internal static bool IsLockOrElection(ReadOnlySpan<byte> name) =>
         Has(name, CuratorLatch) || Has(name, CuratorLock) || Has(name, KazooLock);
 

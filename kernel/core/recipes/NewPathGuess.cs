@@ -2,12 +2,13 @@ namespace Quorate.Kernel.Recipes;
 
 /// <summary>A session's guess of how much of its next lock path is missing, based on its previous locks.</summary>
 /// <remarks>
-/// With a lock per order, every path is new, and a create that fails to find its parent costs a commit. A contender that expects this
-/// sends the creates of the parents together with its own. A wrong guess costs rejected requests, but no round trip.
+/// With one lock per entity, such as /orders/17/lock, every path is new, and a create that fails to find its parent costs a commit. A
+/// contender that expects this sends the creates of the parents together with its own. A wrong guess costs rejected requests, but no round
+/// trip.
 /// </remarks>
 internal sealed class NewPathGuess
 {
-    /// <summary>More than one, so that an application can alternate between a fixed lock and a lock per order.</summary>
+    /// <summary>More than one, so that an application can alternate between a fixed lock and a lock per entity.</summary>
     private const int WrongGuessesMax = 2;
 
     private int _wrongGuesses;

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Recipes;
 
 /// <summary>The nearest predecessors of a contender, nearest first, and whether they are watched.</summary>
 /// <remarks>
-/// The lock is not free while the nearest contender that excludes this one exists, or as many holders of its semaphore as there are
-/// permits. When one of them is deleted, the queue must be listed again. So a contender watches no more znodes than that.
+/// A contender is blocked as long as its nearest conflicting predecessor exists or, for a semaphore, as many predecessors as there are
+/// permits. It watches only those znodes, and lists the queue again when one of them is deleted.
 /// <para>If the numbers do not tell which of two znodes is earlier, the other contender's znode counts as a predecessor until its czxid
 /// shows that it is later. That concerns only the znodes of the first list: all others were created after the contender's. While too few of
 /// them turn out to be earlier, each round reads twice as many znodes. So the first of many contenders needs few lists to learn that it is
@@ -30,7 +30,7 @@ internal sealed class Predecessors(LockMode mode)
     public struct Predecessor
     {
         public byte[] Name;
-        /// <summary>How far ahead of the contender it seems to be; only the order of these values counts.</summary>
+        /// <summary>The estimated distance ahead of the contender, used only for sorting.</summary>
         public long Distance;
         /// <summary>The outstanding read that sets the watch; 0 for none.</summary>
         public ulong ReadTicket;
@@ -93,10 +93,10 @@ internal sealed class Predecessors(LockMode mode)
         _ruledOut = 0;
     }
 
-    /// <summary>Whether the numbers have told the order of all znodes, so that the first predecessor is certainly the nearest.</summary>
+    /// <summary>Whether sequence numbers alone ordered all znodes, so that the first predecessor is certainly the nearest.</summary>
     public bool IsOrderKnown => _maybeEarlier is null;
 
-    /// <summary>Takes a znode that excludes the contender and is directly ahead of it, in place of a first list.</summary>
+    /// <summary>Sets a known, conflicting immediate predecessor, which makes the initial getChildren unnecessary.</summary>
     public void Follow(byte[] name)
     {
         _nearest = [new() { Name = name }];
@@ -140,8 +140,8 @@ internal sealed class Predecessors(LockMode mode)
     private static string Key(ReadOnlySpan<byte> name) => Encoding.Latin1.GetString(name);
 
     /// <summary>
-    /// Ranks a znode by its number, and then by its place in the list. At the end of the counter this order is a guess, which decides only
-    /// how many requests a contender needs.
+    /// Ranks a znode by its number, and then by its place in the list. Once the sequence counter is exhausted, this order is a guess, which
+    /// decides only how many requests a contender needs.
     /// </summary>
     private static long Distance(int other, int own, bool isListedAfterOwn) =>
         (2L * unchecked((uint)(own - other))) + (isListedAfterOwn ? 1 : 0);

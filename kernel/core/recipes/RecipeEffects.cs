@@ -55,7 +55,7 @@ internal sealed class RecipeEffects
     /// <summary>A writer for the record of the next request. Call <see cref="Request"/> afterwards.</summary>
     internal JuteWriter Writer => new(_arena);
 
-    /// <summary>Adds a request whose record was written since the arena ended at <paramref name="start"/>.</summary>
+    /// <summary>Adds a request whose record was written to the arena from offset <paramref name="start"/>.</summary>
     internal void Request(ulong ticket, OpCode op, int start) =>
         _effects.Add(new() { Kind = RecipeEffectKind.Request, Ticket = ticket, Op = op, Bytes = new(start, _arena.Length - start) });
 

@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Recipes;
 internal static class SequenceNumbers
 {
     /// <summary>
-    /// Whether the number was given before the end of the counter. The counter stays at 2³¹ − 1, so many znodes get that number. ZooKeeper
-    /// then also gives negative numbers to creates that overlap. Only the czxid orders such znodes.
+    /// Whether the number was assigned before the sequence counter was exhausted. The counter stays at 2³¹ − 1, so many znodes get that
+    /// number. ZooKeeper then also gives negative numbers to creates that overlap. Only the czxid orders such znodes.
     /// </summary>
     public static bool TellsOrder(int number) => number is >= 0 and < int.MaxValue;
 }

@@ -28,7 +28,7 @@ internal readonly ref struct Identities(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>
-    /// Whether the identities include the operator of a server. That user may change the members although reconfig is disabled.
+    /// Whether the identities include the server's local operator, who may change the membership even if reconfig is disabled.
     /// </summary>
     public bool IsLocalOperator => Contains(Schemes.Super, Schemes.LocalOperator);
 

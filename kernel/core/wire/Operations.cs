@@ -74,7 +74,7 @@ public enum OpCode
 /// <summary>How a server handles a request type.</summary>
 internal enum OperationKind : byte
 {
-    /// <summary>No request of a client. The server answers Unimplemented and closes the connection.</summary>
+    /// <summary>Not a valid client request. The server answers Unimplemented and closes the connection.</summary>
     None,
     /// <summary>Authenticates the connection or keeps its session alive.</summary>
     Connection,

@@ -16,7 +16,7 @@ internal readonly ref struct CreateReply
 internal readonly ref struct DataReply
 {
     public ReadOnlySpan<byte> Data { get; private init; }
-    /// <summary>Whether the data are null rather than empty.</summary>
+    /// <summary>Whether the data is null rather than empty.</summary>
     public bool DataIsNull { get; private init; }
     public Stat Stat { get; private init; }
 

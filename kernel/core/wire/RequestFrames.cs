@@ -99,7 +99,7 @@ internal readonly ref struct SetAclRequest
 /// <summary>The record of exists, getData, getChildren and getChildren2: a path, and whether to watch it.</summary>
 internal readonly ref struct ReadRequest
 {
-    /// <summary>After the record of a getChildren, these bytes ask for only the first children of a long list.</summary>
+    /// <summary>A marker appended to a getChildren record to request only the first children of a long list.</summary>
     public static ReadOnlySpan<byte> FirstChildren => "quorate:first"u8;
 
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>

@@ -20,10 +20,10 @@ internal static class Schemes
     public static ReadOnlySpan<byte> Ensemble => "ensemble"u8;
     /// <summary>The superuser, to whom access control lists do not apply. It is never part of a list.</summary>
     public static ReadOnlySpan<byte> Super => "super"u8;
-    /// <summary>The id of a superuser on the server's own machine, who may read the data folder. Others have an empty id.</summary>
+    /// <summary>The id of a superuser on the server's own machine, who may read the data directory. Others have an empty id.</summary>
     public static ReadOnlySpan<byte> LocalOperator => "local"u8;
 
-    /// <summary>Whether an ACL entry with this scheme can grant permissions without a setting for it.</summary>
+    /// <summary>Whether the scheme is always available in ACL entries, regardless of the configuration.</summary>
     public static bool IsInLists(ReadOnlySpan<byte> scheme) =>
         scheme.SequenceEqual(World) || scheme.SequenceEqual(Digest) || scheme.SequenceEqual(Ip) || scheme.SequenceEqual(X509);
 }

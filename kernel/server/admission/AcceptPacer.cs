@@ -1,11 +1,12 @@
 namespace Quorate.Kernel.Admission;
 
 /// <summary>
-/// The back-pressure on the ports while far more clients connect than can be admitted (docs/design/admission.md#paced-accepts).
+/// Applies backpressure to the listening sockets while far more clients connect than can be admitted
+/// (docs/design/admission.md#paced-accepts).
 /// </summary>
 /// <remarks>
-/// The host then accepts little more than the gate admits, from a backlog that takes a third of a tick. The system ignores further
-/// attempts, and TCP repeats them.
+/// While pacing, the host accepts only slightly more connections than the gate admits, and shrinks the listen backlog to a third of one
+/// tick's admissions. The operating system drops further connection attempts, and TCP retries them.
 /// </remarks>
 internal sealed class AcceptPacer
 {
@@ -14,13 +15,19 @@ internal sealed class AcceptPacer
 
     private const int BusyTicksMin = 2;
 
-    /// <summary>A crowd has so many addresses that turns among them protect nobody, and needs so many ticks that most give up.</summary>
+    /// <summary>
+    /// The thresholds for a thundering herd: so many waiting addresses that round-robin among them protects nobody, and so many ticks to
+    /// admit them that most clients give up.
+    /// </summary>
     private const int CrowdAddresses = 1000, CrowdTicks = 8;
 
-    /// <summary>The ticks without a line or an overflow after which pacing ends. TCP may wait for 2 s before it tries again.</summary>
+    /// <summary>Pacing stops after this many ticks with no queue and no backlog overflow. TCP may wait 2 s before it retries.</summary>
     private const int QuietTicksMax = 5;
 
-    /// <summary>The ticks after which pacing ends if it admits mostly strangers, since the system is not fair among addresses.</summary>
+    /// <summary>
+    /// Pacing stops after this many ticks in which most admitted connections get no ConnectResponse, as during an attack. Unlike the gate,
+    /// the listen backlog is not fair among addresses.
+    /// </summary>
     private const int FruitlessTicksMax = 60;
 
     private TimeSpan _accepting;
@@ -29,7 +36,7 @@ internal sealed class AcceptPacer
     private bool _wasBacklogEmpty;
     private int _busyTicks, _backlogTicks, _quietTicks, _fruitlessTicks;
 
-    /// <summary>The length that the backlog of each port may have (Linux keeps one more); null while accepting is not paced.</summary>
+    /// <summary>The listen backlog for each port (Linux allows one more); null while accepts are not paced.</summary>
     public int? Backlog { get; private set; }
 
     public bool MayAccept(int unopened) => Backlog is null || unopened < _rate || _credit > 0;
@@ -46,7 +53,9 @@ internal sealed class AcceptPacer
         _credit--;
     }
 
-    /// <summary>Takes back the arrival of a client that had left already. It must not keep waiting clients in the backlog.</summary>
+    /// <summary>
+    /// Refunds the accept credit of a client that has already disconnected, so that it does not delay clients in the backlog.
+    /// </summary>
     public void CountAbandonedArrival() => _credit++;
 
     public void CountAdmission()
@@ -57,15 +66,16 @@ internal sealed class AcceptPacer
 
     public void CountAnswer() => _answered++;
 
-    /// <param name="waitingAddresses">The number of addresses in the line.</param>
-    /// <param name="queueDelay">The longest wait in the line.</param>
+    /// <param name="waitingAddresses">The number of addresses in the admission queue.</param>
+    /// <param name="queueDelay">The longest wait in the admission queue.</param>
     public void Tick(int waitingAddresses, TimeSpan queueDelay)
     {
         _rate = Math.Max(_admitted, _rate * 3 / 4);
         var isBusy = 4 * _accepting.Ticks > AdmissionGate.TickInterval.Ticks;
         _busyTicks = isBusy ? _busyTicks + 1 : 0;
         _backlogTicks = isBusy && !_wasBacklogEmpty ? _backlogTicks + 1 : 0;
-        // Only a real wait counts, in the line or in the backlog. Anybody can give up connections at an idle server.
+        // Only actual waiting, in the queue or the backlog, indicates overload. Abandoned connections do not: anybody can cause those at an
+        // idle server.
         var isBehind = queueDelay > BusyTicksMin * AdmissionGate.TickInterval || _backlogTicks >= BusyTicksMin;
         var isCrowded = waitingAddresses >= Math.Max(CrowdAddresses, CrowdTicks * _rate);
         var hasReason = isBehind && (isCrowded || _busyTicks >= BusyTicksMin);
@@ -84,8 +94,9 @@ internal sealed class AcceptPacer
     }
 
     /// <summary>
-    /// A short backlog keeps the line empty however many clients the system ignores. So it doubles while the host keeps up, and a crowd
-    /// shows itself before it can fill the whole backlog with connections that are abandoned when their turn comes.
+    /// Doubles the backlog while the host keeps up. A short backlog hides demand, because the queue stays empty however many attempts the
+    /// operating system drops. Growing it gradually reveals a thundering herd before the herd fills the full backlog with connections that
+    /// would be abandoned before they are accepted.
     /// </summary>
     private int NextBacklog(bool keepsUp) => keepsUp ? 2 * Math.Max(Backlog.GetValueOrDefault(), _rate / 3) + 1 : _rate / 3;
 }

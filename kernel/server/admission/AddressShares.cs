@@ -14,14 +14,16 @@ internal sealed class AddressShares<T> where T : class
 
     public int Count => _holders.Count;
 
-    /// <summary>The oldest holder of an address that has the most. So a stranger with many connections evicts only its own.</summary>
+    /// <summary>
+    /// The oldest holder of the address with the most holders, so that an attacker with many connections evicts only its own.
+    /// </summary>
     public T NextToEvict => _bySize[^1].First!.Value.First!.Value;
 
     public int CountOf(ulong address) => _shares.TryGetValue(address, out var share) ? share.Value.Count : 0;
 
     public T? OldestOf(ulong address) => _shares.TryGetValue(address, out var share) ? share.Value.First!.Value : null;
 
-    /// <summary>Returns whether another address would have more than this one, even if this one got a further place.</summary>
+    /// <summary>Returns whether some other address would still have more holders if this address gained one.</summary>
     public bool IsBelowItsShare(ulong address) => CountOf(address) + 1 < _bySize.Count;
 
     public void Add(T holder, ulong address)
@@ -32,7 +34,7 @@ internal sealed class AddressShares<T> where T : class
         Resized(share);
     }
 
-    /// <summary>Removes a holder; does nothing if it is none.</summary>
+    /// <summary>Removes a holder, if present.</summary>
     public void Remove(T holder)
     {
         if (!_holders.Remove(holder, out var place))

@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Admission;
 
 /// <summary>
-/// The choice of the new connection that a host works on next (docs/design/admission.md#the-admission-gate). The TCP host and the simulator
-/// share it.
+/// Chooses which new connection a host works on next (docs/design/admission.md#the-admission-gate). The TCP host and the simulator share
+/// it.
 /// </summary>
 /// <remarks>
 /// The work for a connection consists of steps: one opens a plain connection, and TLS needs one for each message of the client. A host
@@ -23,7 +23,9 @@ internal sealed partial class AdmissionGate
     /// <summary>How often the gate asks whether a waiting client has left. Until then its connection counts for the limits.</summary>
     private static readonly TimeSpan LeftCheckInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A full window still admits one connection per interval: behind TLS, it may be an operator's four-letter word.</summary>
+    /// <summary>
+    /// A full window still admits one connection per interval, because a TLS connection may carry an operator's four-letter word.
+    /// </summary>
     private static readonly TimeSpan TrickleInterval = TimeSpan.FromSeconds(1);
 
     private readonly AdmissionLimits _limits;
@@ -44,7 +46,9 @@ internal sealed partial class AdmissionGate
         _mayBegin = MayBegin;
     }
 
-    /// <summary>Whether clients have been waiting without a break for longer than <see cref="TargetDelay"/>, here or in TCP.</summary>
+    /// <summary>
+    /// Whether clients have been queued continuously for longer than <see cref="TargetDelay"/>, or accepts are being paced.
+    /// </summary>
     public bool IsOverloaded => _hasStandingQueue || Backlog is not null;
 
     /// <inheritdoc cref="AcceptPacer.Backlog"/>
@@ -63,13 +67,13 @@ internal sealed partial class AdmissionGate
     /// <summary>Counts the time that the host has taken to accept a connection, and whether it had to wait for one.</summary>
     public void CountAccept(TimeSpan time, bool wasBacklogEmpty) => _pacer.CountAccept(time, wasBacklogEmpty);
 
-    /// <summary>Adds a connection that waits for its first bytes, or dismisses it at once.</summary>
+    /// <summary>Adds a connection that waits for its first bytes, or dismisses it immediately.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="room">How many connections may be unopened, of those that entered with such a limit; null for no limit.</param>
+    /// <param name="room">The limit on unopened connections; null to exempt this connection from the limit and from its count.</param>
     /// <param name="now">The time.</param>
     public void Enter(PendingConnection connection, int? room, Instant now)
     {
-        // A client that comes again has given up its former attempt, which must not count against it.
+        // A reconnecting client may have abandoned its previous attempt, which must not count against its address.
         if (_unopened.OldestOf(connection.Address) is { } former)
             DismissIfLeft(former, now);
         if (_isStopped)
@@ -91,7 +95,7 @@ internal sealed partial class AdmissionGate
             _room.Add(connection, connection.Address);
     }
 
-    /// <summary>Queues a connection whose client has sent the bytes for its next step. Its former step may still be ending.</summary>
+    /// <summary>Queues a connection whose client has sent the bytes for its next step. Its previous step may still be running.</summary>
     public void RequestTurn(PendingConnection connection, Instant now)
     {
         if (connection.State != PendingState.AwaitsClient)
@@ -106,7 +110,7 @@ internal sealed partial class AdmissionGate
             _pacer.CountAbandonedArrival();
     }
 
-    /// <summary>Frees the worker of a step, whatever has become of its connection.</summary>
+    /// <summary>Frees the worker that ran a step, even if the connection has been dismissed or closed since.</summary>
     public void EndStep(PendingConnection connection, Instant now)
     {
         RunningStepsOf(connection).Remove(connection);
@@ -147,7 +151,7 @@ internal sealed partial class AdmissionGate
 
     /// <summary>Forgets a connection that has ended, in any state.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="byClient">Whether its client has ended it.</param>
+    /// <param name="byClient">Whether the client closed it.</param>
     public void Leave(PendingConnection connection, bool byClient)
     {
         if (connection.State == PendingState.AwaitsAnswer)
@@ -174,7 +178,7 @@ internal sealed partial class AdmissionGate
         Report = new(Waiting + _preferredLine.Count, now - oldest, _abandoned, _timedOut);
     }
 
-    /// <summary>Dismisses all connections that the server does not have, and all later ones.</summary>
+    /// <summary>Dismisses all connections that have not been passed to the server yet, and all future ones.</summary>
     public void Stop()
     {
         _isStopped = true;
@@ -183,7 +187,7 @@ internal sealed partial class AdmissionGate
                 Dismiss(connection, Dismissal.Stop);
     }
 
-    /// <summary>Gives the free workers their steps.</summary>
+    /// <summary>Assigns waiting steps to the free workers.</summary>
     public void Advance(Instant now)
     {
         _hasStandingQueue = Waiting > 0 && now - _emptyAt > TargetDelay;
@@ -218,7 +222,9 @@ internal sealed partial class AdmissionGate
         return AdvanceToNextNew(first) ?? AdvanceToNextNew(second);
     }
 
-    /// <summary>Picks the newest connection under overload: the oldest client gives up next, so work for it would be in vain.</summary>
+    /// <summary>
+    /// Picks the newest connection under overload (LIFO): the oldest client is about to time out, so work on it would be wasted.
+    /// </summary>
     private PendingConnection? AdvanceToNextNew(ConnectionsWaitingForAdmission line) =>
         HasWorker(forTls: line == _needingSlots) ? line.AdvanceToNext(newestFirst: IsOverloaded, _mayBegin) : null;
 
@@ -237,7 +243,10 @@ internal sealed partial class AdmissionGate
     }
 
     /// <summary>Whether the address of a connection occupies all the workers that one address may have.</summary>
-    /// <remarks>A proxy brings all clients from one address. But a stranger's expensive steps must leave a worker to others.</remarks>
+    /// <remarks>
+    /// One address may use most workers, because all clients may be behind a proxy. One worker is held back, so that an attacker's
+    /// expensive handshakes cannot block other addresses.
+    /// </remarks>
     private bool HasItsShareOfWorkers(PendingConnection connection)
     {
         var workers = 0;
@@ -303,7 +312,9 @@ internal sealed partial class AdmissionGate
     }
 
     /// <summary>Dismisses a connection whose client has left before the first step, and returns true if it was dismissed.</summary>
-    /// <remarks>A handshake that has begun is finished: its last message may be followed at once by a request and the close.</remarks>
+    /// <remarks>
+    /// A started handshake is always completed: the client may send its last handshake message and a request, and then close immediately.
+    /// </remarks>
     private bool DismissIfLeft(PendingConnection connection, Instant now)
     {
         connection.SeenAt = now;

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Admission;
 
-/// <summary>The number of ConnectRequests that may be unanswered. It follows the delay of the answers.</summary>
+/// <summary>The limit on unanswered ConnectRequests. It adapts to their latency, like a congestion window.</summary>
 /// <remarks>
 /// An answer passes the queues of this member and of the leader, the network and the disks. Its delay with the smallest window is the
 /// base delay, and the rest is queueing. The window shrinks with each answer that is late, or that comes while nobody waits. Any other
@@ -16,7 +16,9 @@ internal sealed partial class AdmissionWindow
     /// <summary>The number of answers for which the window does not grow after a client has given up.</summary>
     private const int CautiousAnswers = 32;
 
-    /// <summary>The floor is the number of connections that the host can open in this time, so served clients keep the processor.</summary>
+    /// <summary>
+    /// The minimum window is the number of connections that the host can open in this time, which leaves CPU time for established clients.
+    /// </summary>
     private static readonly TimeSpan FloorTime = TimeSpan.FromMilliseconds(100);
 
     private TimeSpan _cost, _baseDelay;
@@ -31,7 +33,7 @@ internal sealed partial class AdmissionWindow
 
     public void RecordRequest() => _unanswered++;
 
-    /// <summary>Counts an answer. The window grows only if it is needed, so each burst finds a small window.</summary>
+    /// <summary>Counts an answer. The window grows only if it is needed, so each burst starts with a small window.</summary>
     public void RecordAnswer(TimeSpan delay, bool othersWait)
     {
         if (_aboveFloor == 0 || delay < _baseDelay)
@@ -47,7 +49,10 @@ internal sealed partial class AdmissionWindow
             _aboveFloor += 2;
     }
 
-    /// <summary>Counts a connection that ends without an answer. If its client gave up, even a timely answer may be too late.</summary>
+    /// <summary>
+    /// Counts a connection that closed unanswered. If the client gave up, the window is halved, because even a latency within the target
+    /// may be too long for the clients.
+    /// </summary>
     public void RecordEndWithoutAnswer(bool byClient)
     {
         _unanswered--;

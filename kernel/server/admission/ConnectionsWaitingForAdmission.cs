@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Admission;
 
 /// <summary>Connections that wait for a turn, oldest or newest first, and fair among addresses.</summary>
 /// <remarks>
-/// A stranger with many connections would always have the newest. So, as in FQ-CoDel, an address that comes with one connection is
-/// served by its arrival, and all others in rotation. The two groups alternate.
+/// With plain newest-first order, an attacker with many connections would always be next. So, as in FQ-CoDel, addresses with a single
+/// connection are served by arrival time, and all others round-robin. The two groups alternate.
 /// </remarks>
 internal sealed class ConnectionsWaitingForAdmission
 {
@@ -30,7 +30,7 @@ internal sealed class ConnectionsWaitingForAdmission
             Rotate(address);
     }
 
-    /// <summary>Removes a connection; does nothing if it is not in this line.</summary>
+    /// <summary>Removes a connection; does nothing if it is not in this queue.</summary>
     public void Remove(PendingConnection connection)
     {
         if (!_places.Remove(connection, out var place))
@@ -43,7 +43,7 @@ internal sealed class ConnectionsWaitingForAdmission
         _addresses.Remove(connection.Address);
     }
 
-    /// <summary>Passes the turn to the next connection that may begin, and returns it, or null. It stays in the line.</summary>
+    /// <summary>Passes the turn to the next connection that may begin, and returns it, or null. It stays in the queue.</summary>
     /// <remarks>The addresses that were examined rotate even if no connection may begin.</remarks>
     public PendingConnection? AdvanceToNext(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {

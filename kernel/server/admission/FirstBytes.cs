@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Admission;
 
-/// <summary>What the first bytes of a client say about its connection.</summary>
+/// <summary>Classifies a connection by the first bytes that its client sent.</summary>
 internal static class FirstBytes
 {
     /// <summary>The number of bytes that a host needs to look at.</summary>
@@ -10,8 +10,8 @@ internal static class FirstBytes
     public static FrameKind KindOf(ReadOnlySpan<byte> bytes) => new FrameSplitter(Max).Next(bytes, out _, out _, out _);
 
     /// <summary>
-    /// Returns whether the bytes ask for a session and for nothing else: a ConnectRequest, and what libraries send on their own with a
-    /// negative xid, such as auth and setWatches. If the end of the connection follows them, the client has given up.
+    /// Returns whether the bytes ask for a session and for nothing else: a ConnectRequest, and the requests that client libraries send
+    /// automatically with a negative xid, such as auth and setWatches. If EOF follows them, the client has given up.
     /// </summary>
     public static bool AskOnlyForSession(ReadOnlySpan<byte> bytes)
     {

@@ -1,12 +1,11 @@
 namespace Quorate.Kernel.Admission;
 
 /// <summary>
-/// The inputs that wait in a host. Those with priority pass the others (docs/design/admission.md#members-first), and each kind keeps its
-/// order.
+/// A host's input queue. Priority inputs overtake ordinary ones (docs/design/admission.md#members-first), and each kind keeps its order.
 /// </summary>
 internal sealed class InputQueue<T>
 {
-    /// <summary>The number of inputs that may pass the oldest one. So busy members cannot starve the clients.</summary>
+    /// <summary>How many priority inputs may overtake the oldest ordinary input, so that peer traffic cannot starve the clients.</summary>
     public const int PassesMax = 32;
 
     private readonly Queue<(T Input, long Position)> _priority = new(), _ordinary = new();
@@ -23,8 +22,8 @@ internal sealed class InputQueue<T>
     public long OldestPosition => Math.Min(FirstPosition(_priority), FirstPosition(_ordinary));
 
     /// <summary>
-    /// The number of inputs so far that were the oldest when they were taken. Only these count as taken for the
-    /// <see cref="InputPasses"/>: a pass must not end while a ping from before its beginning waits.
+    /// The number of inputs so far that were the oldest when they were taken. Only these count as taken for the <see cref="InputPasses"/>:
+    /// a pass must not end while a ping that arrived before the pass began is still queued.
     /// </summary>
     public long TakenInOrder { get; private set; }
 
@@ -58,7 +57,9 @@ internal sealed class InputQueue<T>
 /// <summary>The rule that gives an input priority in an <see cref="InputQueue{T}"/>.</summary>
 internal static class InputPriority
 {
-    /// <summary>Returns whether an input comes from an authenticated member, or from the disk, for which members wait too.</summary>
+    /// <summary>
+    /// Returns whether an input comes from an authenticated member or is a disk completion, which other members also wait for.
+    /// </summary>
     public static bool HasPriority(this InputKind kind) =>
         kind is InputKind.PeerFrame or InputKind.PeerConnected or InputKind.PeerDisconnected or InputKind.DiskDone;
 }

@@ -3,19 +3,19 @@ namespace Quorate.Kernel.Admission;
 /// <summary>What a new connection waits for.</summary>
 internal enum PendingState : byte
 {
-    /// <summary>Nothing: it has not entered the gate, or has left it.</summary>
+    /// <summary>The connection has not entered the gate, or has left it.</summary>
     Outside,
-    /// <summary>Bytes of its client. A step that runs has this state too.</summary>
+    /// <summary>Waiting for bytes from the client, or running a step.</summary>
     AwaitsClient,
-    /// <summary>A turn for its next step.</summary>
+    /// <summary>Queued for its next step.</summary>
     AwaitsTurn,
-    /// <summary>Its ConnectRequest. The server has the connection, and limits that time.</summary>
+    /// <summary>Passed to the server, which waits for the ConnectRequest and enforces the timeout.</summary>
     Open,
-    /// <summary>The server's answer to its ConnectRequest.</summary>
+    /// <summary>Waiting for the server's response to the ConnectRequest.</summary>
     AwaitsAnswer,
 }
 
-/// <summary>Why the gate has ended a connection.</summary>
+/// <summary>Why the gate has closed a connection.</summary>
 internal enum Dismissal : byte
 {
     None,
@@ -27,9 +27,9 @@ internal enum Dismissal : byte
     Slow,
     /// <summary>Another handshake needed its slot.</summary>
     NoSlot,
-    /// <summary>Another connection needed its room.</summary>
+    /// <summary>It was rejected or evicted at the limit on unopened connections.</summary>
     NoRoom,
-    /// <summary>The server stops.</summary>
+    /// <summary>The server is stopping.</summary>
     Stop,
 }
 
@@ -53,7 +53,7 @@ internal abstract class PendingConnection(ulong address, TimeSpan silenceMax)
     /// <summary>The number of its steps that have begun.</summary>
     public int Steps { get; set; }
 
-    /// <summary>The time that they have taken.</summary>
+    /// <summary>The total time that its steps have taken.</summary>
     public TimeSpan Cost { get; set; }
 
     /// <summary>The number of ticks at which it has waited for its client.</summary>
@@ -64,12 +64,14 @@ internal abstract class PendingConnection(ulong address, TimeSpan silenceMax)
     /// <summary>When it began to wait for its turn, or for its answer.</summary>
     public Instant WaitsSince { get; set; }
 
-    /// <summary>When its client was last known to be there.</summary>
+    /// <summary>When the client was last known to be connected.</summary>
     public Instant SeenAt { get; set; }
 
     public Instant StepBeganAt { get; set; }
 
-    /// <summary>Returns whether the client has given up, and has left nothing to serve. Called only before the first step.</summary>
+    /// <summary>
+    /// Returns whether the client has disconnected without leaving a request to serve. Called only before the first step.
+    /// </summary>
     public abstract bool HasLeft();
 
     /// <summary>Makes the host run the next step soon, and call <see cref="AdmissionGate.EndStep"/> after it.</summary>

@@ -74,10 +74,9 @@ internal sealed partial class Front
     /// <summary>The bodies of large replies.</summary>
     public ReplyCache Replies { get; }
 
-    /// <summary>The memory of the clients.</summary>
+    /// <summary>The memory budget for clients.</summary>
     public ClientBudget Budget { get; }
 
-    /// <summary>The counters.</summary>
     public ServerStatistics Statistics { get; }
 
     /// <summary>The memory of watches, delayed events, unanswered requests and cached replies, in bytes.</summary>
@@ -166,8 +165,8 @@ internal sealed partial class Front
     }
 
     /// <summary>
-    /// Begins or ends read-only mode. At the beginning, waiting clients that accept a read-only server are served. At the end their
-    /// connections are closed, so that the clients connect again.
+    /// Enters or leaves read-only mode. On entry, waiting clients that accept a read-only server are served. On exit, their connections are
+    /// closed, so that they reconnect.
     /// </summary>
     public void SetReadOnlyMode(bool isOffered, ClockReading now, Effects effects)
     {
@@ -291,13 +290,14 @@ internal sealed partial class Front
 
     /// <summary>
     /// Closes the connection of a session whose touch the leader refused; the client learns the session's state when it connects again. If
-    /// the client has already done so, the refusal concerns the former attachment, and the new connection stays open.
+    /// the client has already done so, the refusal concerns the previous attachment, and the new connection stays open.
     /// </summary>
     public void TouchRefused(SessionId session, Effects effects)
     {
         if (Connections.FindBySession(session) is not { } connection || !TouchReports.IsReported(connection))
             return;
-        // The leader also refuses a session whose own close it has applied. That refusal can arrive before this member applies it.
+        // The leader also rejects the touch once it has applied the client's own closeSession. That rejection can arrive before this member
+        // applies the close and replies to it.
         if (connection.Requests.HasProposedClose)
             connection.Touch.Refuse();
         else
@@ -324,7 +324,7 @@ internal sealed partial class Front
     /// <summary>Keeps the cache of large replies within its limits. Call this only while no effect refers to it.</summary>
     public void TrimReplies() => Replies.Trim(Budget.Free);
 
-    /// <summary>Begins a batch: connections that had used their read bytes of the last batch continue.</summary>
+    /// <summary>Begins a batch, and resumes the connections that exhausted their read quota in the previous batch.</summary>
     public void BeginReadBatch(ClockReading now, Effects effects)
     {
         Connections.Now = now;

@@ -3,11 +3,11 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>A state written as the first files of a new data folder: a snapshot, and when that is durable, its superblock.</summary>
+/// <summary>Writes a state into a new data directory: first a snapshot and, once that is durable, the superblock.</summary>
 /// <remarks>
-/// The order matters because servers refuse a folder without a superblock. After a power failure there is either the whole state, or a
-/// folder that no server uses. The chain value of the position, which stands for the earlier log, follows from the digest. So folders with
-/// different contents never seem to have the same history.
+/// The order matters because servers reject a directory without a superblock. So a power failure leaves either the complete state or a
+/// directory that no server will use. The snapshot's chain value, which stands in for the earlier log, is derived from the digest, so
+/// directories with different contents never appear to share a history.
 /// </remarks>
 internal sealed class BootstrapImage
 {
@@ -20,7 +20,7 @@ internal sealed class BootstrapImage
     /// <summary>Prepares to write a state. Nothing is written before <see cref="Begin"/>.</summary>
     /// <param name="machine">The state; it is not changed.</param>
     /// <param name="state">The content of the superblock, without the snapshot.</param>
-    /// <param name="chain">The chain value of its position; null for the one that follows from the digest.</param>
+    /// <param name="chain">The chain value at the snapshot's position; null to derive it from the digest.</param>
     public BootstrapImage(Machine machine, SuperblockState state, ulong? chain = null)
     {
         var tickets = new DiskTickets();

@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Importing;
 /// <summary>The decompressed content of a file, which may be larger than memory. Readers mostly move forward.</summary>
 internal abstract class FileBytes : IDisposable
 {
-    /// <summary>The size of the parts in which a reader passes over bytes that it does not keep.</summary>
+    /// <summary>The chunk size for scanning bytes that are not kept.</summary>
     public const int PortionBytes = 16 << 10;
 
     public static implicit operator FileBytes(byte[] bytes) => Of(bytes);
@@ -17,7 +17,7 @@ internal abstract class FileBytes : IDisposable
     /// <inheritdoc/>
     public abstract void Dispose();
 
-    /// <summary>Returns the offset of the first byte from an offset on that is not zero; null if there is none.</summary>
+    /// <summary>Returns the offset of the first nonzero byte at or after an offset; null if there is none.</summary>
     public long? FindNonZero(long offset)
     {
         while (Read(offset, PortionBytes).Span is { IsEmpty: false } portion)

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Importing;
 
-/// <summary>The reason why a ZooKeeper folder cannot be imported, with its place and what the operator can do.</summary>
-/// <param name="File">The name of the file; empty if the error concerns the whole folder.</param>
+/// <summary>Why a ZooKeeper data directory cannot be imported, with the location of the problem and a remedy.</summary>
+/// <param name="File">The name of the file; empty if the error concerns the whole directory.</param>
 /// <param name="Offset">The position in the file in bytes; null if there is no single position.</param>
 /// <param name="What">The error.</param>
 /// <param name="Remedy">What the operator can do.</param>
@@ -10,7 +10,7 @@ internal sealed record ImportError(string File, long? Offset, string What, strin
     /// <summary>The advice for corrupt files.</summary>
     public const string AnotherCopy = "Restore the file from a backup, or import another member's data directory.";
 
-    /// <summary>The advice for files that have a name like ZooKeeper's but another content.</summary>
+    /// <summary>The advice for a file that is named like a ZooKeeper file but has a different format.</summary>
     public const string Foreign = "If the file does not belong to ZooKeeper, remove it from the directory. " + AnotherCopy;
 
     /// <inheritdoc/>

@@ -3,7 +3,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>What an imported state has that clients could not use as they did at ZooKeeper.</summary>
+/// <summary>Finds the parts of an imported state that would not work as they did in ZooKeeper.</summary>
 internal static class ImportObstacles
 {
     /// <summary>The bytes of a setData besides path and data: xid, opcode, two lengths and the version.</summary>

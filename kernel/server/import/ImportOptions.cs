@@ -15,8 +15,7 @@ internal sealed record ImportOptions
     internal Limits Limits { get; init; } = new();
 
     /// <summary>
-    /// The number of newest transactions that the import leaves to the reader of the growing log, if possible; null if ZooKeeper has
-    /// stopped.
+    /// How many of the newest transactions to leave for <see cref="ZooKeeperTail"/> to read, if possible; null if ZooKeeper has stopped.
     /// </summary>
     internal int? LeftToTail { get; init; }
 }

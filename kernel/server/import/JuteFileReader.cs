@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Importing;
 
-/// <summary>A reader like <see cref="JuteReader"/> for a whole file. It keeps the checksum of all bytes that it has passed.</summary>
+/// <summary>A reader like <see cref="JuteReader"/> for a whole file. It keeps the checksum of all bytes that it has consumed.</summary>
 /// <param name="bytes">The file.</param>
 /// <param name="skipsBuffers">Whether buffers are returned empty, so that a corrupt length takes no memory.</param>
 internal sealed class JuteFileReader(FileBytes bytes, bool skipsBuffers)
@@ -24,7 +24,7 @@ internal sealed class JuteFileReader(FileBytes bytes, bool skipsBuffers)
 
     public long Long() => new JuteReader(Take(sizeof(long))).Long();
 
-    /// <summary>Returns the next bytes without passing them; fewer at the end of the file.</summary>
+    /// <summary>Returns the next bytes without consuming them; fewer at the end of the file.</summary>
     public ReadOnlySpan<byte> Peek(int length) => bytes.Read(Position, length).Span;
 
     /// <summary>Reads bytes, which are valid until the next call.</summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Importing;
 
-/// <summary>The files of a <c>version-2</c> folder: its snapshots and logs, and the order in which to read them.</summary>
+/// <summary>The files of a <c>version-2</c> directory: its snapshots and logs, and the order in which to read them.</summary>
 internal sealed class ZooKeeperFolder
 {
     private readonly List<ZooKeeperFile> _snapshots = [];
@@ -8,9 +8,8 @@ internal sealed class ZooKeeperFolder
 
     /// <summary>Parses the names. Files that are neither snapshots nor logs are ignored.</summary>
     /// <param name="snapshotNames">The names in <c>dataDir/version-2</c>.</param>
-    /// <param name="logNames">
-    /// The names in <c>dataLogDir/version-2</c>; the same as those of the snapshots unless logs have a separate folder.
-    /// </param>
+    /// <param name="logNames">The names in <c>dataLogDir/version-2</c>; the same as those of the snapshots unless logs have a separate
+    /// directory.</param>
     public ZooKeeperFolder(IEnumerable<string> snapshotNames, IEnumerable<string> logNames)
     {
         foreach (var name in snapshotNames)

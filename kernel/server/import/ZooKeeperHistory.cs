@@ -17,7 +17,7 @@ internal sealed class ZooKeeperHistory
     private readonly Func<ZooKeeperFile, FileBytes> _open;
 
     /// <summary>Reads the history of a member. Errors in its logs are ignored here; the import reports them.</summary>
-    /// <param name="name">The name of the member's folder in messages.</param>
+    /// <param name="name">The name of the member's directory in messages.</param>
     /// <param name="folder">The member's files.</param>
     /// <param name="open">Opens a log. No transaction is kept in memory, so each comparison reads the logs again.</param>
     /// <param name="after">Only logs that begin after this transaction are read.</param>
@@ -33,7 +33,7 @@ internal sealed class ZooKeeperHistory
             Last = header.Zxid;
     }
 
-    /// <summary>The name of the member's folder in messages.</summary>
+    /// <summary>The name of the member's directory in messages.</summary>
     public string Name { get; }
 
     /// <summary>The member's last epoch; 0 if it was never in an ensemble.</summary>

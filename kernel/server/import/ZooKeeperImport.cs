@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Importing;
 
 /// <summary>
-/// The import of a <c>version-2</c> folder of ZooKeeper, file by file: <see cref="Wanted"/> is the next file, and <see cref="Give"/> takes
-/// its bytes.
+/// Imports a ZooKeeper <c>version-2</c> directory, file by file: <see cref="Wanted"/> is the next file, and <see cref="Give"/> takes its
+/// bytes.
 /// </summary>
 /// <remarks>
 /// The import uses the newest intact snapshot and every transaction after it. Like ZooKeeper it skips a corrupt newer snapshot, but it
@@ -33,7 +33,7 @@ internal sealed class ZooKeeperImport
     /// <summary>The file whose decompressed bytes are needed next; null at the end.</summary>
     public ZooKeeperFile? Wanted { get; private set; }
 
-    /// <summary>The reason why the folder cannot be imported, or null.</summary>
+    /// <summary>The reason why the directory cannot be imported, or null.</summary>
     public ImportError? Error { get; private set; }
 
     /// <summary>The imported state, when no more files are wanted and there is no error.</summary>
@@ -44,7 +44,7 @@ internal sealed class ZooKeeperImport
 
     /// <summary>
     /// The size of the largest transaction that fits into an entry. A transaction is a little longer than its request, so it may also use
-    /// the room that an entry has for identities.
+    /// the space that an entry reserves for identities.
     /// </summary>
     private int LargestEntry => _options.Limits.FrameBytes + _options.Limits.IdentityBytes;
 
@@ -130,7 +130,7 @@ internal sealed class ZooKeeperImport
         _state!.RequireEveryTransaction(_corruptSnapshots);
         if (!_queue.TryPeek(out var first))
             return;
-        // The first log of a new ensemble begins an epoch, and follows a snapshot that no transaction has led to.
+        // A new cluster's first log starts an epoch, and follows an initial snapshot that contains no transactions.
         var isFirstLog = file.Zxid.Counter == 0 && first.Zxid.Counter == 1;
         if (first.Zxid.Value > file.Zxid.Value + 1 && !isFirstLog)
             Error = new(

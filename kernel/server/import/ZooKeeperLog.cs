@@ -41,7 +41,7 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
     private const int FileHeaderLength = 2 * sizeof(int) + sizeof(long);
     private const byte EndMark = (byte)'B';
 
-    /// <summary>The longest transaction that gets memory before its checksum has shown that its length is right.</summary>
+    /// <summary>Longer transactions are checksummed before they are loaded, so that a corrupt length cannot exhaust memory.</summary>
     private const int UncheckedBytesMax = 4 << 20;
 
     private (long Offset, TxnHeader Header, ReadOnlyMemory<byte> Transaction) _current;

@@ -20,7 +20,7 @@ internal readonly ref struct SnapshotZnode
     public required Znode Stat { get; init; }
 }
 
-/// <summary>The receiver of a snapshot's content, in the order of the file. Each method returns what is wrong, or null.</summary>
+/// <summary>The receiver of a snapshot's content, in the order of the file. Each method returns an error message, or null.</summary>
 internal interface IZooKeeperSnapshotSink
 {
     string? Add(ImportedSession session);
@@ -79,10 +79,10 @@ internal sealed class ZooKeeperSnapshot
 
     public string File { get; }
 
-    /// <summary>The digest of part 6, or null.</summary>
+    /// <summary>The snapshot's optional tree digest, or null.</summary>
     public SnapshotDigest? Digest { get; private set; }
 
-    /// <summary>The last transaction applied when the snapshot was completed: part 7, or null.</summary>
+    /// <summary>The last transaction applied when the snapshot was completed; null if the file does not record it.</summary>
     public Zxid? LastProcessed { get; private set; }
 
     /// <summary>Checks the structure and the checksums of a file.</summary>
@@ -199,7 +199,10 @@ internal sealed class ZooKeeperSnapshot
         return _sink?.Add(node) is { } flaw ? Invalid(flaw) : null;
     }
 
-    /// <summary>The table is written before the znodes, so it can lack a list. Then the log has the transaction that added it.</summary>
+    /// <summary>
+    /// Looks up an ACL. ZooKeeper writes the ACL table before the znodes, so it may lack an ACL that was added during the snapshot.
+    /// Replaying the log then restores it.
+    /// </summary>
     private ReadOnlySpan<byte> AclOf(long id) =>
         id == OpenToAll ? OpenAcl.Span
         : _acls.TryGetValue(id, out var known) ? known.Span

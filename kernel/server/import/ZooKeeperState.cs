@@ -3,7 +3,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>The state of a ZooKeeper folder: a snapshot, and the later transactions of the logs.</summary>
+/// <summary>The state in a ZooKeeper data directory: a snapshot, and the later transactions of the logs.</summary>
 internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
 {
     private const string Incomplete = "Logs are missing. If the server has a separate dataLogDir, specify it too. "
@@ -15,7 +15,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     private readonly DigestCheck _check;
     private readonly ulong _firstDigest;
     private ZooKeeperReplay _replay;
-    private Zxid _requiredZxid;     // the replay must reach it, because a file of the folder refers to it
+    private Zxid _requiredZxid;     // the replay must reach it, because a file in the directory refers to it
     private Zxid _previous;         // the zxid of the last record that was read
     private long _newestStatZxid;   // the newest zxid in a Stat of the snapshot
     private List<Zxid> _corruptSnapshots = [];
@@ -40,7 +40,10 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
             _check.Begin(snapshot, zxid, Digest);
     }
 
-    /// <summary>The tree and the sessions after the last applied transaction. No client sees the hash tables of this machine.</summary>
+    /// <summary>
+    /// The tree and the sessions after the last applied transaction. A fixed hash key is safe, because this state machine never serves
+    /// clients.
+    /// </summary>
     public Machine Machine { get; } = new(hashKey: 0x2545F4914F6CDD1D);
 
     /// <summary>The error that prevented loading the snapshot, or null.</summary>
@@ -137,7 +140,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         if (orphans is [var first, ..])
             notes.Add(string.Create(CultureInfo.InvariantCulture, $"{orphans.Count} ephemerals from unknown sessions are not imported, ")
                 + $"including {Name(first)} of session {Tree.ZnodeOf(first).EphemeralOwner}.");
-        // ZooKeeper gives the parents the last zxid. In a takeover they keep their pzxid, since each import ends at another transaction.
+        // ZooKeeper would set the parents' pzxid to the last zxid. A takeover leaves it unchanged, because each member's import stops at a
+        // different transaction.
         var pzxid = isForTakeover ? Zxid.Zero : LastZxid;
         foreach (var orphan in orphans)
             _replay.Delete(Tree.PathOf(orphan), pzxid);
@@ -156,8 +160,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     }
 
     /// <summary>
-    /// Closes znodes whose ACL ZooKeeper has lost (ZOOKEEPER-3306). It fails every request for them, even a delete, so the operator cannot
-    /// repair them before the import.
+    /// Denies all access to znodes whose ACL ZooKeeper has lost (ZOOKEEPER-3306). ZooKeeper fails every request for them, even a delete, so
+    /// the operator cannot repair them before the import.
     /// </summary>
     private void DenyAccess(List<int> slots)
     {
@@ -173,13 +177,13 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
 
     private ImportError? Audit()
     {
-        Tree.SortChildren();   // a snapshot of ZooKeeper has them in the order of a hash table
+        Tree.SortChildren();   // ZooKeeper's snapshots list children in hash table order
         if (StateAudit.FlawOf(Machine, LastZxid) is not { } flaw)
             return null;
         return new(_snapshotName, null, $"The files are intact, but their tree is inconsistent ({flaw})", ImportError.AnotherCopy);
     }
 
-    /// <summary>Requires the replay to reach a transaction that other files of the folder refer to.</summary>
+    /// <summary>Requires the replay to reach a transaction that other files in the directory refer to.</summary>
     private void Require(Zxid zxid) => _requiredZxid = zxid > _requiredZxid ? zxid : _requiredZxid;
 
     /// <summary>
@@ -203,7 +207,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         var slot = Tree.Find(path);
         if (path.SequenceEqual(SystemNodes.Config))
         {
-            // The configuration of the former ensemble is not valid in this one, and each member has its own time for it.
+            // Keep only the ACL. ZooKeeper's configuration does not apply to this cluster, and its timestamp differs between members.
             HadMembers = !node.Data.IsEmpty;
             Tree.SetStat(slot, Tree.ZnodeOf(slot) with { Acl = stat.Acl, Aversion = stat.Aversion }, replacesAcl: true);
             return null;

@@ -2,14 +2,14 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>The place of a record in a log.</summary>
+/// <summary>The location of a record in a log.</summary>
 internal sealed record LogPlace(string File, long Offset, TxnHeader Header);
 
 /// <summary>A reader that follows the logs of a running ZooKeeper server (docs/design/takeover.md).</summary>
 /// <remarks>
 /// It reads in rounds: <see cref="Begin"/> takes the names of the files, and <see cref="Give"/> the bytes that are <see cref="Wanted"/>.
 /// Each round first reads the last known record again. ZooKeeper truncates a log before it writes the next one, so if that record is still
-/// there after the folder was listed, everything that the listed logs have after it continues the known history.
+/// there after the directory was listed, everything that the listed logs have after it continues the known history.
 /// </remarks>
 /// <param name="last">The last imported transaction.</param>
 /// <param name="known">The last record that the import has read; null if there was none.</param>
@@ -46,14 +46,14 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     /// <summary>Whether ZooKeeper no longer writes the log that is being read.</summary>
     private bool IsLogClosed => _hasEnded || _logs.Count > 0;
 
-    /// <summary>Whether a transaction can become an entry of a log.</summary>
+    /// <summary>Whether a transaction can be stored as an entry in Quorate's log.</summary>
     public static bool IsEntry(in LogRecord record, int largest) =>
         record.Transaction.Length <= largest && ZooKeeperReplay.CanApply(record.Transaction)
         && !ZooKeeperReplay.IsAmbiguous(record.Header.Session);
 
     /// <summary>Begins a round.</summary>
     /// <param name="folder">The files, listed after the last round.</param>
-    /// <param name="hasEnded">Whether ZooKeeper had ended before they were listed.</param>
+    /// <param name="hasEnded">Whether ZooKeeper had exited before they were listed.</param>
     public void Begin(ZooKeeperFolder folder, bool hasEnded)
     {
         _folder = folder;
@@ -70,7 +70,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
             Wanted = (_known.File, _known.Offset, PortionBytes);
     }
 
-    /// <summary>Takes the wanted bytes. They are fewer at the end of the file, and none if the file is gone.</summary>
+    /// <summary>Takes the requested bytes: fewer at the end of the file, and none if the file no longer exists.</summary>
     public void Give(ReadOnlySpan<byte> bytes)
     {
         var (file, offset, length) = Wanted!.Value;
@@ -105,7 +105,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
             NextLog();
     }
 
-    /// <summary>Reads on behind the last record, because the zeros there may be a hole with whole records behind it.</summary>
+    /// <summary>Keeps reading after the last record, because the zeros there may be a hole that is followed by complete records.</summary>
     private void ReadPadding(string file, long offset, int length, ReadOnlySpan<byte> bytes)
     {
         var start = StartIn(file);

@@ -3,7 +3,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Scans;
 
-/// <summary>A read of all znodes or sessions for an operator, in portions between which clients are served.</summary>
+/// <summary>An operator's scan of all znodes or sessions. It runs in portions, so that clients are served in between.</summary>
 /// <remarks>A scan changes nothing, and keeps no reference to the state between two portions (docs/design/tree.md#scans).</remarks>
 internal interface IScan
 {

@@ -11,7 +11,7 @@ internal enum SessionOrder
     Requests,
 }
 
-/// <summary>What a session uses. The optional values are null unless its client is connected to this member.</summary>
+/// <summary>A session's resource usage. The optional values are null unless its client is connected to this member.</summary>
 /// <param name="Id">The id, in hexadecimal with 0x.</param>
 /// <param name="Timeout">The timeout, in milliseconds.</param>
 /// <param name="Ephemerals">The number of its ephemeral znodes.</param>
@@ -21,15 +21,15 @@ internal enum SessionOrder
 /// <param name="Requests">The number of frames that it has sent on this connection, including pings.</param>
 internal sealed record SessionUse(string Id, int Timeout, int Ephemerals, string? Client, long? Connected, int? Watches, long? Requests);
 
-/// <summary>The sessions that use the most.</summary>
-/// <param name="Sessions">The sessions, the greatest use first.</param>
+/// <summary>The sessions with the highest resource usage.</summary>
+/// <param name="Sessions">The sessions, highest usage first.</param>
 /// <param name="Total">The number of sessions that were compared.</param>
 internal sealed record SessionRanking(SessionUse[] Sessions, int Total);
 
-/// <summary>A scan for the sessions that use the most.</summary>
+/// <summary>A scan for the sessions with the highest resource usage.</summary>
 /// <param name="order">What to rank by.</param>
 /// <param name="count">The greatest number of sessions in the result.</param>
-/// <param name="search">A part of the id or of the address of the wanted sessions; empty for all.</param>
+/// <param name="search">A substring of the session id or client address to filter by; empty for all sessions.</param>
 internal sealed class SessionScan(SessionOrder order, int count, string search) : IScan
 {
     /// <summary>A row takes two lookups in hash tables, so it counts as several items.</summary>

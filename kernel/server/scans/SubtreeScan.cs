@@ -25,7 +25,7 @@ internal sealed record SubtreeRanking(SubtreeUse[] Subtrees, int Total, bool Has
 /// <summary>A scan for the largest subtrees at and below a path.</summary>
 internal sealed class SubtreeScan(string top, SubtreeOrder order, int count, bool seesAll) : TreeScan(top, seesAll)
 {
-    /// <summary>The bytes that are kept of a path, which can have a megabyte.</summary>
+    /// <summary>The length at which reported paths are truncated. A path can be a megabyte long.</summary>
     public const int PathBytesMax = 1024;
 
     private readonly TopList<SubtreeUse> _largest = new(count);

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Scans;
 
-/// <summary>The items with the highest scores, up to a positive number. Of two items with the same score, the earlier one wins.</summary>
+/// <summary>Keeps the highest-scoring items, up to a positive capacity. On a tie, the earlier item wins.</summary>
 internal sealed class TopList<T>(int capacity)
 {
     private readonly PriorityQueue<T, (long Score, long Seniority)> _lowestFirst = new();

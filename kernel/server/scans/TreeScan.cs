@@ -13,7 +13,7 @@ internal record struct SubtreeTotals(int Znodes, long Bytes, int Children);
 /// <summary>A depth-first walk through a subtree that changes between its portions. Siblings come in the order of creation.</summary>
 /// <remarks>
 /// It visits a znode only if the caller may read both the znode and its parent, as <see cref="CallerAccess.MayShow"/> demands. Other znodes
-/// are in no total either, which is why the totals that the tree keeps are of no use here.
+/// are also left out of the totals, so the tree's own subtree totals cannot be used.
 /// </remarks>
 /// <param name="top">The path at which the walk begins.</param>
 /// <param name="seesAll">Whether the caller may read every znode. Otherwise it has no identity.</param>
@@ -28,7 +28,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
     /// <summary>Whether the walk has left out a znode that the caller may not see.</summary>
     public bool HasHidden { get; private set; }
 
-    /// <summary>Whether the walk is to end early, because nothing more is wanted.</summary>
+    /// <summary>Whether the walk can stop early, because its result is full.</summary>
     protected virtual bool IsFull => false;
 
     /// <inheritdoc/>
@@ -63,7 +63,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
             Enter(tree, access, slot);
     }
 
-    /// <summary>Follows the deletions and the changes of ACLs since the last portion.</summary>
+    /// <summary>Adjusts the walk to the deletions and ACL changes since the last portion.</summary>
     private void Resume(Tree tree, CallerAccess access)
     {
         while (_depth > 0 && !_levels[_depth - 1].Znode.IsIn(tree))
@@ -142,7 +142,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
     {
         public Bookmark Znode;
         public bool IsVisible;
-        /// <summary>The number of children at the entry. With this limit, the walk ends however fast clients add more.</summary>
+        /// <summary>The child count when the walk entered the znode. It bounds the walk, however fast clients add children.</summary>
         public int ChildrenMax;
         public Bookmark? LastChild;
         /// <summary>The ordinal up to which children are skipped.</summary>

@@ -2,7 +2,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The decision whether a connection's identities permit an operation on a znode (docs/semantics.md#access-decisions).</summary>
+/// <summary>Decides whether a connection's identities permit an operation on a znode (docs/semantics.md#access-decisions).</summary>
 /// <remarks>
 /// <para>
 /// The result depends only on the list and on the identities. Both are in the log, so every member gets the same result. A single matching
@@ -24,7 +24,7 @@ internal sealed class Access
     private AclTable? _lists;
     private bool _isInRequest, _knowsRequester;
 
-    /// <summary>The work of the decisions. Reads also count their work here.</summary>
+    /// <summary>The work of the ACL checks. Reads also count their work here.</summary>
     public WorkMeter Work { get; } = new();
 
     /// <summary>The number of list entries that were compared with identities.</summary>

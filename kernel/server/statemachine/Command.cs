@@ -39,7 +39,7 @@ internal enum CommandKind : byte
     Membership = 11,
     /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design/takeover.md).</summary>
     Imported = 12,
-    /// <summary>Stops all changes of znodes and sessions for good, before an export. Takes no zxid.</summary>
+    /// <summary>Permanently stops all changes to znodes and sessions, before an export. Takes no zxid.</summary>
     StopWrites = 13,
     /// <summary>
     /// Records a silence as <see cref="Silent"/> does, and that the leader has postponed the expiry of the session once more
@@ -97,7 +97,9 @@ internal readonly ref struct Command
     public uint Attachment { get; init; }
     /// <summary>The sequence number within the attachment, or within the incarnation for a member's own proposals; starts at 1.</summary>
     public ulong Sequence { get; init; }
-    /// <summary>The incarnation of the member that proposed the command, also for a client; default for the leader's own entries.</summary>
+    /// <summary>
+    /// The incarnation of the member that proposed the command, even on a client's behalf; default for the leader's own entries.
+    /// </summary>
     public Incarnation Incarnation { get; init; }
     /// <summary>
     /// The number by which the proposing member identifies the command until it is applied. Increases within the incarnation; 0 for entries

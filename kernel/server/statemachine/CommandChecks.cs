@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The check whether bytes from another member are a command that can be applied.</summary>
+/// <summary>Checks whether bytes from another member are a command that can be applied.</summary>
 /// <remarks>
-/// An entry that cannot be applied would stop every member that has it, at each start again. So it must not reach the log: the leader
+/// An entry that cannot be applied would stop every member that has it, again on every restart. So it must not reach the log: the leader
 /// checks what members forward, and followers check what the leader sends.
 /// </remarks>
 internal static class CommandChecks

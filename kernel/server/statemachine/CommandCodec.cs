@@ -61,7 +61,7 @@ internal static class CommandCodec
         return command;
     }
 
-    /// <summary>Writes the header of a command without a decision, for use without identities and body.</summary>
+    /// <summary>Copies only a command's header, dropping its identities and body. The command must have no reconfig decision.</summary>
     public static void WriteWithoutRecord(Span<byte> header, ReadOnlySpan<byte> command)
     {
         command[..HeaderLength].CopyTo(header);

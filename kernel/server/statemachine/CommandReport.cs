@@ -7,14 +7,14 @@ namespace Quorate.Kernel.StateMachine;
 /// <param name="Session">The session that sent the command, or that the command is about.</param>
 /// <param name="Attachment">The attachment on which the command was sent.</param>
 /// <param name="Sequence">The sequence number.</param>
-/// <param name="Path">The path of the command; of a multi, each operation with its path; empty if there is none.</param>
+/// <param name="Path">The path of the command; for a multi, each operation with its path; empty if there is none.</param>
 internal sealed record CommandReport(
     CommandKind Kind, OpCode? Op, ServerId Origin, SessionId Session, uint Attachment, ulong Sequence, string Path)
 {
     /// <summary>The maximum number of a multi's operations that are shown.</summary>
     private const int OperationsShown = 8;
 
-    /// <summary>Decodes the body of an entry; returns null if it is no command.</summary>
+    /// <summary>Decodes the body of an entry; returns null if it is not a command.</summary>
     public static CommandReport? Of(ReadOnlySpan<byte> body)
     {
         try

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.StateMachine;
 internal sealed partial class Machine
 {
     /// <summary>
-    /// Deletes the znode that the container cleaner found, unless it was replaced or has got data or children since then, or the entry's
+    /// Deletes the znode that the container cleaner found, unless it was replaced or has gained data or children since then, or the entry's
     /// time does not permit it.
     /// </summary>
     private Outcome DeleteUnused(WallTime time, UnusedZnode unused, Changes changes)

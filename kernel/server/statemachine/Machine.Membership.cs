@@ -29,7 +29,9 @@ internal sealed partial class Machine
     /// <summary>The ensemble whose log has set the membership.</summary>
     public ulong Ensemble { get; private set; }
 
-    /// <summary>Returns whether a command is the first membership after a takeover, and names another imported state.</summary>
+    /// <summary>
+    /// Returns whether a command is the first membership entry after a takeover, and its digest differs from this member's imported state.
+    /// </summary>
     public bool IsRejectedBy(in Command command) =>
         command is { Kind: CommandKind.Membership, Body.Length: Digest.Bytes } && Digest.Read(command.Body) != ContentDigest;
 

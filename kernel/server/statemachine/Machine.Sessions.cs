@@ -12,7 +12,7 @@ internal sealed partial class Machine
             return Skipped(status, SessionId.None);
         if (RecordIfExceeded(Sessions.Count + 1L, _limits.Sessions, "quorate.maxSessions"))
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
-        // The id of an imported session is no zxid of this ensemble, so it can equal the next zxid. The client then tries again.
+        // Imported session ids are not zxids of this cluster, so one may collide with the next zxid. The client then retries.
         if (Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
         var request = SessionCommand.Read(command.Body);

@@ -3,7 +3,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The content of snapshots: counters, members and sessions are written at once, then the tree in steps.</summary>
+/// <summary>The content of snapshots: counters, members and sessions are written in one step, then the tree in steps.</summary>
 /// <remarks>Every record begins with a tag; those from 0x10 on belong to the tree. All integers are little-endian.</remarks>
 internal sealed partial class Machine
 {
@@ -74,7 +74,7 @@ internal sealed partial class Machine
         Zxid = zxid;
     }
 
-    /// <summary>Makes the state the initial state of a new ensemble. Removes the former members and their sequence numbers.</summary>
+    /// <summary>Makes the state the initial state of a new ensemble. Removes the previous members and their sequence numbers.</summary>
     /// <param name="term">The term of the state in the new log.</param>
     /// <param name="continues">
     /// Whether a session continues, with its whole timeout. Otherwise it ends, and its ephemeral znodes are deleted.
@@ -111,7 +111,7 @@ internal sealed partial class Machine
     }
 
     /// <summary>Completes loading: resolves the references between records.</summary>
-    /// <exception cref="InvalidContentException">The znodes are no tree, or lack a system znode.</exception>
+    /// <exception cref="InvalidContentException">The znodes do not form a tree, or lack a system znode.</exception>
     public void FinishLoad()
     {
         Tree.FinishLoad();

@@ -3,12 +3,14 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>The writes of clients: create, delete, setData, setACL and check, as single requests and as operations of a multi.</summary>
-/// <remarks>The errors show clients the order of the checks, so it is ZooKeeper's (docs/semantics.md#order-of-checks).</remarks>
+/// <remarks>
+/// Clients can observe the order of the checks through the error codes, so it matches ZooKeeper's (docs/semantics.md#order-of-checks).
+/// </remarks>
 internal sealed partial class Machine
 {
     /// <summary>
-    /// The bytes by which auth entries may lengthen the lists of one multi. Each such entry stands for all identities of the client, so a
-    /// frame could ask for a thousand times its size.
+    /// The limit on how much expanding auth entries may grow the ACLs of one multi, in bytes. Each auth entry expands to all the client's
+    /// identities, so a request could otherwise grow a thousandfold.
     /// </summary>
     internal const int ExpansionBytesMax = 4 << 20;
 
@@ -154,7 +156,8 @@ internal sealed partial class Machine
     }
 
     /// <summary>
-    /// Returns how much of the reserve is open to a znode with this owner and size. The reserve is for elections and registries.
+    /// Returns how much of the reserve a znode with this owner and size may use. The reserve keeps elections and service registration
+    /// working when the tree is full.
     /// </summary>
     private ReserveAccess ReserveAccessOf(long owner, int bytes, int newZnodes)
     {

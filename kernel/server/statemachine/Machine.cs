@@ -28,7 +28,7 @@ internal sealed partial class Machine
 
     public Sessions Sessions { get; } = new();
 
-    /// <summary>The access decisions for entries.</summary>
+    /// <summary>The ACL checker used when applying entries.</summary>
     public Access Access { get; } = new();
 
     /// <summary>The work of the entries and snapshots so far, in bytes touched.</summary>
@@ -45,10 +45,10 @@ internal sealed partial class Machine
 
     public ReplicatedLimits Limits => _limits;
 
-    /// <summary>The limit that has refused the last applied entry; default if no limit has. No later entry depends on it.</summary>
+    /// <summary>The limit that the last applied entry exceeded; default if none. No later entry depends on it.</summary>
     public ExceededLimit Exceeded { get; private set; }
 
-    /// <summary>Whether an operator has stopped all changes of znodes and sessions for good.</summary>
+    /// <summary>Whether an operator has permanently stopped all changes to znodes and sessions.</summary>
     public bool WritesAreStopped { get; private set; }
 
     /// <summary>The digest of the whole state. It is equal on all members that have applied the same entries.</summary>

@@ -9,7 +9,7 @@ namespace Quorate.Kernel.StateMachine;
 /// <param name="Body">The encoded reply record, in the arena given to apply; empty if there is none.</param>
 internal readonly record struct Outcome(ApplyStatus Status, ErrorCode Error, Zxid Zxid, SessionId Session, uint Attachment, Slice Body);
 
-/// <summary>A limit that has refused a request: its key in the zoo.cfg, or a description if it has none, and its value.</summary>
+/// <summary>A limit that a request exceeded: its key in the zoo.cfg, or a description if it has none, and its value.</summary>
 internal readonly record struct ExceededLimit(string Name, long Value);
 
 /// <summary>Whether an entry had the next sequence number (docs/design.md#the-apply-rule).</summary>

@@ -26,7 +26,7 @@ internal sealed partial class ProposalSequences
         return ApplyStatus.Applied;
     }
 
-    /// <summary>Returns the newest start under which a disk has proposed anything; 0 if there is none.</summary>
+    /// <summary>Returns the highest start count with which a member has proposed anything from this disk; 0 if there is none.</summary>
     public uint LastStartOf(ServerId member, ulong diskId)
     {
         var known = _members[member.Value].Incarnation;

@@ -12,7 +12,7 @@ internal sealed class ProvenIdentities
     private readonly List<IpAddress> _addresses = [];
     private ulong _hashKey;
     private bool _areForAnySasl;
-    private int _mask = 3;              // only as many places are used and cleared as the present identities need
+    private int _mask = 3;              // only as many slots are used and cleared as the current identities need
     private int[] _places = new int[4];   // offset of an identity + 1; 0 if empty
 
     /// <summary>The sasl identity that matches every sasl entry, as in ZooKeeper.</summary>

@@ -19,7 +19,7 @@ internal struct Session
     /// <summary>The number of times that the session was attached to a connection. Writes of an older attachment are refused.</summary>
     public uint Attachment;
     /// <summary>
-    /// How often leaders have postponed the expiry during the present silence (docs/design/sessions.md#postponed-expiry).
+    /// How often leaders have postponed the expiry during the current silence (docs/design/sessions.md#postponed-expiry).
     /// </summary>
     public byte Postponements;
     /// <summary>The number that the next write of the attachment must have.</summary>
@@ -27,7 +27,7 @@ internal struct Session
     /// <summary>The 16 bytes that a client needs to attach the session again.</summary>
     public UInt128 Password;
 
-    /// <summary>Whether ZooKeeper would accept the password, which everybody can then compute.</summary>
+    /// <summary>Whether the password is the one that ZooKeeper derives from the session id, which anybody can compute.</summary>
     public readonly bool HasZooKeeperPassword => Password == ZooKeeperPassword.Of(Id);
 
     /// <summary>Creates a session on its first attachment.</summary>

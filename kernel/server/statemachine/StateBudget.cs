@@ -6,28 +6,28 @@ namespace Quorate.Kernel.StateMachine;
 internal enum ReserveAccess : byte
 {
     None,
-    /// <summary>For containers, so that a leak of them leaves room for ephemerals.</summary>
+    /// <summary>For containers, so that leaked containers cannot use up the reserve that ephemerals need.</summary>
     Half,
     Whole,
 }
 
 /// <summary>
-/// What a tree counts against <see cref="Limits.StateBytes"/>, and the reserve of each limit (docs/design/limits.md#memory).
+/// Defines how a tree is charged against <see cref="Limits.StateBytes"/>, and the reserve of each limit (docs/design/limits.md#memory).
 /// </summary>
-/// <remarks>These numbers decide the outcome of entries. A change of any of them is a change of the format.</remarks>
+/// <remarks>These numbers decide the outcome of entries. Changing any of them is a format change.</remarks>
 internal static class StateBudget
 {
-    /// <summary>The bytes that a znode counts besides its path and its data.</summary>
+    /// <summary>The bytes charged per znode, in addition to its path and data.</summary>
     public const int ZnodeBytes = 160;
 
-    /// <summary>The bytes that each byte of an ACL counts. A long list has an index of several times its size.</summary>
+    /// <summary>The bytes charged per ACL byte. A long ACL has an index several times its own size.</summary>
     public const int AclFactor = 6;
 
-    /// <summary>The most bytes of path, data and new ACL of a znode that may use the reserve.</summary>
+    /// <summary>The maximum size (path, data and new ACL) of a znode that may use the reserve.</summary>
     public const int SmallZnodeBytes = 4096;
 
     /// <summary>
-    /// The most ephemerals of a session that may use the reserve. A session with more may be the leak that has filled the tree.
+    /// A session may use the reserve only up to this many ephemerals. One with more may be the leak that filled the tree.
     /// </summary>
     public const int FewEphemerals = 64;
 
@@ -37,7 +37,7 @@ internal static class StateBudget
 
     public static long BytesOf(long znodes, long dataBytes, long aclBytes) => ZnodeBytes * znodes + dataBytes + AclFactor * aclBytes;
 
-    /// <summary>Returns the part of a limit on the tree up to which a write may fill it.</summary>
+    /// <summary>Returns how much of a limit a write with this reserve access may use.</summary>
     public static long Usable(long limit, ReserveAccess access = ReserveAccess.None) => access switch
     {
         ReserveAccess.None => limit - limit / ReserveParts,

@@ -23,5 +23,5 @@ internal readonly record struct StateSize(long Znodes, long Sessions, long DataB
     public List<LimitUse> Reached(StateSize limits) => Against(limits).FindAll(static use => use.Used >= use.Usable - use.Usable / 100);
 }
 
-/// <summary>A limit with its configuration key, what is in use, and what is usable without its reserve.</summary>
+/// <summary>A limit with its configuration key, its current usage, and the amount that is usable without the reserve.</summary>
 internal readonly record struct LimitUse(string Key, long Used, long Limit, long Usable);

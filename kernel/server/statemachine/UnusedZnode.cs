@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>The body of <see cref="CommandKind.DeleteUnused"/>: the czxid in 8 bytes, little-endian, and then the path.</summary>
-/// <param name="czxid">The zxid that created the znode. It tells the znode from a later one with the same path.</param>
+/// <param name="czxid">The zxid that created the znode. It distinguishes the znode from a later one with the same path.</param>
 /// <param name="path">The path, in UTF-8.</param>
 internal readonly ref struct UnusedZnode(Zxid czxid, ReadOnlySpan<byte> path)
 {

@@ -2,15 +2,14 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The application of a transaction of ZooKeeper's log to a machine, as ZooKeeper does it at a restart.</summary>
+/// <summary>Applies a transaction from ZooKeeper's log to the state machine, as ZooKeeper does on restart.</summary>
 /// <remarks>
-/// A snapshot is written while transactions are applied, so it may already contain some of those that are applied to it again. So replay
-/// must be idempotent: versions are absolute, counters and zxids of a parent only increase, existing znodes are not created again, and
-/// missing ones are not an error.
-/// <para>
-/// Members that take over from ZooKeeper begin with different snapshots, and must reach the same state. So nothing here depends on the way
-/// to a state: a znode's ordinal is its czxid, quotas are recounted, and /zookeeper/config, which each server sets itself, is left out.
-/// </para>
+/// ZooKeeper's snapshots are fuzzy: they may already contain some of the transactions that are replayed on top of them. So replay must be
+/// idempotent: versions are absolute, counters and zxids of a parent only increase, existing znodes are not created again, and missing ones
+/// are not an error.
+/// <para>Members that take over from ZooKeeper begin with different snapshots, and must reach the same state. So nothing here depends on
+/// how a state was reached: a znode's ordinal is its czxid, quotas are recounted, and /zookeeper/config, which each server sets itself, is
+/// left out.</para>
 /// </remarks>
 /// <param name="machine">The state; null to read the transaction only.</param>
 /// <param name="contribution">Returns a znode's contribution to <see cref="Digest"/>; null for no digest.</param>
@@ -18,15 +17,17 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
 {
     private readonly Tree _tree = machine?.Tree!;
 
-    /// <summary>The ACL of a znode whose list is newer than the table of its snapshot. ZooKeeper stores no empty list.</summary>
+    /// <summary>
+    /// The placeholder for an ACL that is missing from the snapshot's ACL table. It is an empty list, which ZooKeeper never stores.
+    /// </summary>
     public static ReadOnlySpan<byte> UnknownAcl => [0, 0, 0, 0];
 
-    /// <summary>The change of the sum of all contributions.</summary>
+    /// <summary>The net change to the tree digest from this replay.</summary>
     public ulong Digest { get; private set; }
 
     /// <summary>
-    /// Whether an ephemeral of an unknown session is left out. An import deletes such ephemerals when it ends, and each member ends its
-    /// import at another transaction.
+    /// Whether an ephemeral of an unknown session is left out. An import deletes such ephemerals when it ends, and each member stops its
+    /// import at a different transaction.
     /// </summary>
     public bool OmitsOrphans { get; init; }
 

@@ -134,7 +134,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
 
     /// <summary>
     /// Builds with format versions up to 7 imported ephemerals as TTL znodes if their session id begins with 0xff. So their backups can
-    /// hold such ephemerals after the end of the session.
+    /// hold such ephemerals whose session has ended.
     /// </summary>
     private void DeleteImportedOrphans()
     {

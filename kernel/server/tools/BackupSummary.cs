@@ -3,7 +3,7 @@ namespace Quorate.Kernel;
 /// <summary>A description of a backup.</summary>
 /// <param name="Ensemble">The id of the ensemble.</param>
 /// <param name="Members">The ids of the members, observers in brackets.</param>
-/// <param name="Member">The id of the member that wrote the backup; 0 if its data folder does not say.</param>
+/// <param name="Member">The id of the member that wrote the backup; 0 if its data directory does not say.</param>
 /// <param name="Taken">When the backup was taken, by that member's clock.</param>
 /// <param name="IsConfirmed">Whether the backup holds every write acknowledged before it was requested. Otherwise it holds the state of
 /// that member alone, and may contain uncommitted writes.</param>

@@ -3,14 +3,14 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel;
 
 /// <summary>
-/// The change from a former service to a new one that starts with a copy of its state, by a restore, an import or an export. Clients must
-/// not see zxids go back, and must have given up the locks that the copy lacks (docs/design/tools.md#cutover).
+/// The switch from an old service to a new one that starts with a copy of its state, by a restore, an import or an export. Clients must not
+/// see zxids go back, and must have given up the locks that the copy lacks (docs/design/tools.md#cutover).
 /// </summary>
 internal sealed class Cutover
 {
     /// <summary>
-    /// The number of terms skipped if the clock is of no use, for the elections after the copy was made. The term number has room for about
-    /// 1,700 such steps.
+    /// The number of terms to skip if the term cannot be derived from the clock, to allow for elections after the copy was made. The term
+    /// range allows about 1,700 such cutovers.
     /// </summary>
     internal const uint TermsLeftOut = 1 << 20;
 
@@ -19,15 +19,15 @@ internal sealed class Cutover
 
     internal const string TermsUsedUp = "Its term is too high: zxids would run out.";
 
-    /// <summary>The number of terms by which a state may be ahead of the clock so that waiting for the clock is worthwhile.</summary>
+    /// <summary>How many terms a state may be ahead of the clock for it to be worth waiting until the clock catches up.</summary>
     private const uint TermsAwaitedMax = 30;
 
     /// <summary>Plans a cutover.</summary>
     /// <param name="now">The wall clock.</param>
     /// <param name="newest">The newest term in the copy.</param>
     /// <param name="written">The time of the last entry of the copy.</param>
-    /// <param name="termsAwaited">The least number of terms that the clock must give before the new service starts.</param>
-    /// <param name="termsLeftOut">The number of terms skipped if the clock is of no use.</param>
+    /// <param name="termsAwaited">The minimum number of terms by which the clock must advance before the new service starts.</param>
+    /// <param name="termsLeftOut">The number of terms to skip if the term cannot be derived from the clock.</param>
     /// <param name="ended">The sessions that the copy leaves out.</param>
     internal Cutover(WallTime now, Term newest, WallTime written, uint termsAwaited, uint termsLeftOut, EndedSessions ended)
     {
@@ -37,8 +37,8 @@ internal sealed class Cutover
             Term = new(Math.Max(clock + termsAwaited, newest.Value + 1));
         else
         {
-            // The clock is behind the terms of the copy. The time since the copy was written still orders several cutovers from it. For a
-            // copy from the future, all terms of the clock count.
+            // The clock is behind the copy's terms. Adding the time since the copy was written still gives later cutovers from the same
+            // copy higher terms. If the copy's timestamp is in the future, the whole clock-derived term is added.
             var writtenTerm = written.Milliseconds > now.Milliseconds ? 0 : BootstrapTerm.OfInitialState(written).Value;
             var elapsed = clock - writtenTerm;
             var awaited = clock > 0 ? termsAwaited : 0;
@@ -52,7 +52,7 @@ internal sealed class Cutover
     }
 
     /// <summary>
-    /// The time that must pass between the stop of the former service and the start of the new one, as far as the copy shows. Sessions that
+    /// The time that must pass between the stop of the old service and the start of the new one, as far as the copy shows. Sessions that
     /// were opened after the copy was made may need longer.
     /// </summary>
     public TimeSpan Wait { get; }
@@ -64,8 +64,8 @@ internal sealed class Cutover
     public int EphemeralsDeleted { get; }
 
     /// <summary>
-    /// Whether the new term follows from the clock. If not, the clock is behind the terms of the copy, and the new zxids can be lower than
-    /// those of a service that started with another copy.
+    /// Whether the new term is derived from the clock. If not, the clock is behind the terms of the copy, and the new zxids can be lower
+    /// than those of a service that started with another copy.
     /// </summary>
     public bool FollowsClock { get; }
 

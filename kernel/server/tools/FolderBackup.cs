@@ -2,7 +2,7 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Kernel;
 
-/// <summary>A backup without a server: the newest or an earlier state of a member's data folder, written as a snapshot.</summary>
+/// <summary>An offline backup: the newest or an earlier state of a member's data directory, written as a snapshot.</summary>
 /// <remarks>
 /// The backup holds the state of this member alone. It may contain entries that were never committed, and may lack entries that only other
 /// members had.

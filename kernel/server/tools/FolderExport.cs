@@ -40,7 +40,7 @@ internal sealed class FolderExport
         Invariant.Holds(backup.Summary is not null);
     }
 
-    /// <summary>Exports the data folder of a stopped member.</summary>
+    /// <summary>Exports the data directory of a stopped member.</summary>
     /// <param name="folder">A complete inspection that found no corruption. The export changes its state.</param>
     /// <param name="now">The wall clock.</param>
     public FolderExport(FolderInspection folder, WallTime now)
@@ -58,7 +58,7 @@ internal sealed class FolderExport
             Summary = Summarize(machine, new(Cutover.Term, 0), isComplete);
     }
 
-    /// <summary>Whether the source takes no later writes.</summary>
+    /// <summary>Whether the source accepts no more writes.</summary>
     internal bool IsFinal { get; }
 
     /// <summary>Why the state cannot be exported; null if it can.</summary>
@@ -70,7 +70,7 @@ internal sealed class FolderExport
     /// <summary>What the export holds; null if it is refused.</summary>
     public ExportSummary? Summary { get; }
 
-    /// <summary>The name of the snapshot file in ZooKeeper's folder <c>version-2</c>.</summary>
+    /// <summary>The name of the snapshot file in ZooKeeper's <c>version-2</c> directory.</summary>
     public string SnapshotName => string.Create(CultureInfo.InvariantCulture, $"snapshot.{Summary!.LastZxid.Value:x}");
 
     /// <summary>Returns the next portion of the snapshot, valid until the next call; empty at the end.</summary>

@@ -18,7 +18,7 @@ internal sealed record ImportSummary(
     string Snapshot, int Transactions, int Znodes, int Sessions, int Ephemerals, Zxid LastZxid,
     IReadOnlyList<UnusableIdentity> UnusableIdentities, IReadOnlyList<string> Notes);
 
-/// <summary>Imports a ZooKeeper data folder: reads its files in sequence, then writes a new data folder for a server.</summary>
+/// <summary>Imports a ZooKeeper data directory: reads its files in sequence, then writes a new data directory for a server.</summary>
 /// <remarks>
 /// Does no I/O: <see cref="Wanted"/> names the file needed next, and writes are returned as effects. Nothing is written unless all files
 /// could be read.
@@ -37,8 +37,8 @@ internal sealed class FolderImport
 
     /// <summary>Creates an import.</summary>
     /// <param name="snapshotNames">The names of all files in <c>dataDir/version-2</c>.</param>
-    /// <param name="logNames">The names of all files in <c>dataLogDir/version-2</c>. They are the same names unless the logs have a folder
-    /// of their own.</param>
+    /// <param name="logNames">The names of all files in <c>dataLogDir/version-2</c>. They are the same names unless the logs have a
+    /// directory of their own.</param>
     /// <param name="options">The operator's options.</param>
     public FolderImport(IEnumerable<string> snapshotNames, IEnumerable<string> logNames, ImportOptions options)
     {
@@ -50,27 +50,27 @@ internal sealed class FolderImport
     /// <summary>The file needed next, decompressed; null if no more are needed.</summary>
     public ZooKeeperFile? Wanted => _import.Wanted;
 
-    /// <summary>Why the folder cannot be imported: file, position and remedy. Null while no error has been found.</summary>
+    /// <summary>Why the directory cannot be imported: file, position and remedy. Null while no error has been found.</summary>
     public string? Refusal => (_import.Error ?? _error)?.ToString();
 
-    /// <summary>What the import found, available once all files have been read. That includes a readable but refused folder.</summary>
+    /// <summary>The import's summary, available once all files have been read, even if the import is then rejected.</summary>
     public ImportSummary? Summary { get; private set; }
 
-    /// <summary>The limits that the data exceed. They are also among the notes of the summary.</summary>
+    /// <summary>The limits that the data exceeds. They are also among the notes of the summary.</summary>
     internal IReadOnlyList<string> ExceededLimits { get; private set; } = [];
 
     /// <summary>The note about znodes that no client can use because their ACL is lost; null if there are none.</summary>
     internal string? LostAcls => _import.State?.LostAcls;
 
-    /// <summary>Whether the new folder is complete and durable.</summary>
+    /// <summary>Whether the new directory is complete and durable.</summary>
     public bool IsDurable => _image is { IsDurable: true };
 
-    /// <summary>Why the new folder could not be written; null if there was no error.</summary>
+    /// <summary>Why the new directory could not be written; null if there was no error.</summary>
     public string? Failure => _image?.Failure;
 
     /// <summary>
-    /// Takes the text of <c>acceptedEpoch</c> or <c>currentEpoch</c> if the folder has them. A member may have accepted an epoch that had
-    /// no transactions yet, and its clients have seen zxids of that epoch. Call this before you give the last file.
+    /// Takes the text of <c>acceptedEpoch</c> or <c>currentEpoch</c> if the directory has them. A member may have accepted an epoch that
+    /// had no transactions yet, and its clients have seen zxids of that epoch. Call this before you give the last file.
     /// </summary>
     public void AddEpoch(string name, ReadOnlySpan<byte> text)
     {
@@ -92,8 +92,8 @@ internal sealed class FolderImport
     public Cutover CutoverAt(WallTime now) => new(now, Epoch, written: new(0), termsAwaited: 1, termsLeftOut: 0, ended: default);
 
     /// <summary>
-    /// Starts writing the new folder, which must be empty. The server that uses it bootstraps an ensemble from the imported state, alone or
-    /// with members whose folders are empty. Every effect is a disk request and must be completed.
+    /// Starts writing the new directory, which must be empty. The server that uses it bootstraps an ensemble from the imported state, alone
+    /// or with members whose directories are empty. Every effect is a disk request and must be completed.
     /// </summary>
     /// <param name="seed">The seed of all random numbers.</param>
     /// <param name="cutover">The result of <see cref="CutoverAt"/>.</param>
@@ -109,7 +109,8 @@ internal sealed class FolderImport
     }
 
     /// <summary>
-    /// Starts writing the folder of a member that follows ZooKeeper, like <see cref="Begin"/>. Returns the reader of later transactions.
+    /// Starts writing the data directory of a member that follows ZooKeeper, like <see cref="Begin"/>. Returns the reader of later
+    /// transactions.
     /// </summary>
     internal ZooKeeperTail BeginFollowing(ulong seed, Settings settings, Effects effects)
     {

@@ -6,7 +6,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel;
 
-/// <summary>The state recovered from a data folder.</summary>
+/// <summary>The state recovered from a data directory.</summary>
 /// <param name="Index">The last applied entry.</param>
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Zxid">The last zxid.</param>
@@ -32,8 +32,10 @@ internal readonly record struct SessionReport(SessionId Id, int TimeoutMilliseco
 /// <param name="TimeToLive">The time to live of a TTL znode; null for other znodes.</param>
 internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
 
-/// <summary>Recovers the state of a data folder as a server would, without changing the folder.</summary>
-/// <remarks>A corrupt folder has a state if that can be rebuilt up to the corruption. It shows the operator what would remain.</remarks>
+/// <summary>Recovers the state of a data directory as a server would, without modifying it.</summary>
+/// <remarks>
+/// For a corrupt directory, the state is rebuilt up to the corruption if possible, to show the operator what would remain.
+/// </remarks>
 internal sealed class FolderInspection : IRecoverySink
 {
     private readonly Recovery _recovery;
@@ -61,19 +63,23 @@ internal sealed class FolderInspection : IRecoverySink
 
     public ZnodeHistory? History { get; }
 
-    /// <summary>Whether the intact part of a single server's corrupt data is accepted, although that server refuses to start.</summary>
+    /// <summary>
+    /// Whether to accept the intact part of a standalone server's corrupt data, on which the server itself refuses to start.
+    /// </summary>
     public bool AcceptsLoss { get; init; }
 
     /// <summary>Which entries the journal has lost, as a text for operators; null if it has lost none.</summary>
     public string? Loss => _recovery.Corruption?.Text;
 
-    /// <summary>Which entry cannot be applied, and the way out; null if there is none. The folder has no state then.</summary>
+    /// <summary>Describes the entry that cannot be applied, with a remedy; null if there is none. If set, no state is available.</summary>
     public string? FailedEntry { get; private set; }
 
-    /// <summary>Whether the folder has been read completely.</summary>
+    /// <summary>Whether the directory has been read completely.</summary>
     public bool IsDone => _recovery.Result != RecoveryResult.Reading;
 
-    /// <summary>Why a server could not start on the folder, or why it lacks the target zxid: position and remedy. Otherwise null.</summary>
+    /// <summary>
+    /// Why a server could not start on the directory, or why it lacks the target zxid: position and remedy. Otherwise null.
+    /// </summary>
     /// <remarks>
     /// Corruption after the target does not count. The end of a journal can also look corrupt while its member writes it.
     /// </remarks>
@@ -83,7 +89,7 @@ internal sealed class FolderInspection : IRecoverySink
 
     private bool HasStopped => FailedEntry is not null || (_hasContent && Machine.Zxid >= _target);
 
-    /// <summary>Warnings that a server would log when it starts on the folder.</summary>
+    /// <summary>Warnings that a server would log when it starts on the directory.</summary>
     public IReadOnlyList<string> Notes => _superblock.IsOutdated ? [RecoveryText.Outdated, .. Recovered] : Recovered;
 
     private IReadOnlyList<string> Recovered => _recovery.Folder?.Notes ?? [];
@@ -145,13 +151,15 @@ internal sealed class FolderInspection : IRecoverySink
     internal static string MembersOf(SuperblockSlotReport slot) =>
         Membership.TryDecode(slot.State.Membership, out var membership) ? membership.ToString() : "?";
 
-    /// <summary>Whether the state certainly holds everything ever acknowledged, as far as the folder of one member can show.</summary>
+    /// <summary>Whether the state certainly holds everything ever acknowledged, as far as one member's directory can show.</summary>
     internal bool IsComplete => !HasLostEntries && IsOnlyMember(Members(out var self), self);
 
-    /// <summary>Whether the member lacks acknowledged entries, by this loss or by an earlier one.</summary>
+    /// <summary>Whether the member has lost acknowledged entries, as found by this inspection or recorded earlier.</summary>
     public bool HasLostEntries => _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || Loss is not null;
 
-    /// <summary>The newest term in the folder, also after the target. Fencing tokens after a restore must exceed its zxids.</summary>
+    /// <summary>
+    /// The newest term in the directory, including entries after the target. Fencing tokens after a restore must exceed its zxids.
+    /// </summary>
     internal Term NewestTerm => _newestEntryTerm > _superblock.Term ? _newestEntryTerm : _superblock.Term;
 
     /// <summary>Whether the member belongs to an ensemble and therefore has a journal.</summary>
@@ -186,14 +194,16 @@ internal sealed class FolderInspection : IRecoverySink
         };
     }
 
-    /// <summary>Whether the ensemble has no other member. An imported or restored folder has no ensemble until it is served.</summary>
+    /// <summary>
+    /// Whether the cluster has no other member. An imported or restored directory belongs to no cluster until a server starts on it.
+    /// </summary>
     private bool IsOnlyMember(Membership membership, ServerId self) =>
         _superblock.Ensemble == 0 || membership.IsAlone(self, _superblock.DiskId);
 
     private ReadOnlySpan<byte> EncodedMembers =>
         Machine.MembershipIn(_superblock.Ensemble) is { IsEmpty: false } kept ? kept : _superblock.Membership;
 
-    /// <summary>Returns the members of the ensemble, and the id of the folder's own member; 0 if unknown.</summary>
+    /// <summary>Returns the members of the ensemble, and the id of the directory's own member; 0 if unknown.</summary>
     private Membership Members(out ServerId self)
     {
         self = default;

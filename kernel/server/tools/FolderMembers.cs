@@ -4,10 +4,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
 
-/// <summary>The members that a data folder names, from its superblock and its journal. Reading them changes no file.</summary>
+/// <summary>Reads the members recorded in a data directory's superblock and journal, without modifying any file.</summary>
 /// <remarks>
-/// All memberships count from the last one that is known to be committed. A member whose removal is not committed may still be needed for
-/// a majority. A folder that belongs to no ensemble names no members.
+/// It includes the last membership known to be committed, and all later ones. A member whose removal is not committed may still be needed
+/// for a majority. A directory that belongs to no ensemble names no members.
 /// </remarks>
 internal sealed class FolderMembers : IRecoverySink
 {
@@ -20,7 +20,7 @@ internal sealed class FolderMembers : IRecoverySink
     /// <summary>The disk requests that the host must perform before it asks for the members.</summary>
     public ReadOnlyRecovery Reader { get; }
 
-    /// <summary>Returns the newest line of each member that has an address.</summary>
+    /// <summary>Returns the latest server line of each member that has an address.</summary>
     public List<EnsembleMember> Lines()
     {
         var lines = new List<EnsembleMember>();
@@ -34,7 +34,7 @@ internal sealed class FolderMembers : IRecoverySink
     }
 
     /// <summary>
-    /// Returns whether a member has the disk id of this folder. Several members have it if they began on copies of one folder.
+    /// Returns whether a member has this directory's disk id. Several members do if they started from copies of one directory.
     /// </summary>
     public bool HasOwnDiskId(ServerId id) => _memberships.Exists(named => named.Membership.Find(id)?.DiskId == _diskId);
 
@@ -63,7 +63,7 @@ internal sealed class FolderMembers : IRecoverySink
 
     private void Add(in LogPosition position, Membership membership)
     {
-        // A new disk gets the whole log, whose first memberships are older than the one with which the disk has joined.
+        // A new disk receives the whole log. Skip the memberships from before it joined.
         _logHasReachedOwnDisk |= membership.Members.Exists(member => member.Matches(_diskId));
         if (_logHasReachedOwnDisk)
             _memberships.Add((position, membership));

@@ -4,8 +4,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel;
 
 /// <summary>
-/// Restores a backup into an empty data folder. Its member then bootstraps a new ensemble from the state, alone or with members whose
-/// folders are empty.
+/// Restores a backup into an empty data directory. Its member then bootstraps a new ensemble from the state, alone or with members whose
+/// directories are empty.
 /// </summary>
 internal sealed class FolderRestore
 {
@@ -45,10 +45,10 @@ internal sealed class FolderRestore
     /// <summary>Why the backup cannot be restored although it is intact; null if it can.</summary>
     public string? Refusal { get; }
 
-    /// <summary>Whether the new folder is complete and durable.</summary>
+    /// <summary>Whether the new directory is complete and durable.</summary>
     public bool IsDurable => _image is { IsDurable: true };
 
-    /// <summary>Why the new folder could not be written; null if there was no error.</summary>
+    /// <summary>Why the new directory could not be written; null if there was no error.</summary>
     public string? Failure => _image?.Failure;
 
     /// <summary>Starts writing. Every effect is a disk request and must be completed.</summary>

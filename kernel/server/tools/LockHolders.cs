@@ -3,17 +3,17 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel;
 
-/// <summary>A client that held a lock or led, and when.</summary>
+/// <summary>A period during which a client held a lock or a leadership.</summary>
 /// <param name="From">When the client became the first in the queue.</param>
 /// <param name="Until">When it was removed from the queue; null if it still holds the lock.</param>
 /// <param name="Token">The fencing token: the zxid that created its znode.</param>
 /// <param name="Session">The session of the client.</param>
 /// <param name="Znode">The path of its znode.</param>
 /// <param name="Data">The data of that znode. Many clients write their name or address there.</param>
-/// <param name="End">Why the time ended; empty if it has not.</param>
+/// <param name="End">Why the client stopped holding the lock; empty if it still holds it.</param>
 internal sealed record LockHolder(WallTime From, WallTime? Until, Zxid Token, SessionId Session, string Znode, byte[] Data, string End);
 
-/// <summary>The present and former holders of a lock or a leadership, derived from the history of its queue.</summary>
+/// <summary>The current and past holders of a lock or a leadership, derived from the history of its queue.</summary>
 /// <remarks>
 /// Locks and elections of this project, of Curator and of kazoo are queues of sequential znodes; the oldest of them holds the lock. The
 /// holders of semaphores and read-write locks are not listed. Other programs name their sequential ephemerals as they like, as Solr does,
@@ -23,7 +23,8 @@ internal static class LockHolders
 {
     /// <summary>Returns the holders in the order in which they held the lock; an empty list if the znode has none of these forms.</summary>
     /// <param name="queue">The path of the queue, or of the single ephemeral.</param>
-    /// <param name="events">Its history, by zxid. The zxids order a queue, since numbers repeat at the end of the counter.</param>
+    /// <param name="events">Its history, by zxid. The zxids order a queue, since sequence numbers repeat once the counter is
+    /// exhausted.</param>
     public static List<LockHolder> Of(string queue, List<HistoryEvent> events)
     {
         // Recipes ignore znodes with other names.

@@ -3,14 +3,14 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Kernel;
 
-/// <summary>The rule by which a server finds its id and its addresses at a start (docs/design/autopilot.md#the-own-line).</summary>
+/// <summary>The rule by which a server finds its id and its addresses at startup (docs/design/autopilot.md#the-own-line).</summary>
 internal static class StartRule
 {
     /// <summary>Returns the server line with which a server starts; null if it has none, and must refuse to start.</summary>
     /// <param name="configured">The server lines of the configuration.</param>
     /// <param name="id">The id that the operator has given the server; null for none.</param>
     /// <param name="hostName">The name of the machine.</param>
-    /// <param name="readFolder">Reads the data folder. It is called only if the configuration has no line for the server.</param>
+    /// <param name="readFolder">Reads the data directory. It is called only if the configuration has no line for the server.</param>
     public static EnsembleMember? FindOwnLine(
         IReadOnlyList<EnsembleMember> configured, ServerId? id, string hostName, Func<FolderMembers> readFolder)
     {
@@ -27,7 +27,10 @@ internal static class StartRule
         return withOwnDiskId is [var owner] && missing.Contains(owner) ? owner : null;
     }
 
-    /// <summary>Returns the line with the id, or without an id the only line with the host name. Pods differ only in that name.</summary>
+    /// <summary>
+    /// Returns the line with the given id or, without an id, the only line that matches the host name. Kubernetes pods differ only in their
+    /// host names.
+    /// </summary>
     private static EnsembleMember? Select(IReadOnlyList<EnsembleMember> lines, ServerId? id, string hostName)
     {
         var found = lines.FindAll(line => id is null ? IsOnHost(line, hostName) : line.Id == id);

@@ -10,7 +10,7 @@ internal enum HistoryEventKind : byte
     Present,
     /// <summary>The znode was created.</summary>
     Created,
-    /// <summary>The data of the znode were set.</summary>
+    /// <summary>The znode's data was set.</summary>
     DataSet,
     /// <summary>The znode was deleted.</summary>
     Deleted,
@@ -19,7 +19,7 @@ internal enum HistoryEventKind : byte
 /// <summary>An event in the history of znodes.</summary>
 /// <param name="Kind">The kind of event.</param>
 /// <param name="Time">The time on the clock of the leader.</param>
-/// <param name="Zxid">The zxid; of a znode that was present, that of its creation.</param>
+/// <param name="Zxid">The event's zxid, or the czxid of a znode that was already present.</param>
 /// <param name="Path">The path of the znode.</param>
 /// <param name="Owner">The session that owns the znode, if it is ephemeral.</param>
 /// <param name="Session">The session whose request or end caused the event; none for the server itself.</param>
@@ -28,7 +28,7 @@ internal enum HistoryEventKind : byte
 internal sealed record HistoryEvent(
     HistoryEventKind Kind, WallTime Time, Zxid Zxid, string Path, SessionId Owner, SessionId Session, CommandKind Cause, byte[] Data);
 
-/// <summary>The history of a znode and its descendants, as the snapshots and the journal of a data folder tell it.</summary>
+/// <summary>The history of a znode and its descendants, reconstructed from a data directory's snapshots and journal.</summary>
 /// <param name="path">The path of the znode.</param>
 internal sealed class ZnodeHistory(string path)
 {
@@ -37,7 +37,7 @@ internal sealed class ZnodeHistory(string path)
 
     public List<HistoryEvent> Events { get; } = [];
 
-    /// <summary>The time from which on the history is complete: that of the oldest snapshot, or of the first entry.</summary>
+    /// <summary>The time from which the history is complete: that of the oldest snapshot, or of the first entry.</summary>
     public WallTime? Since { get; private set; }
 
     /// <summary>Begins the history with the state of a snapshot.</summary>

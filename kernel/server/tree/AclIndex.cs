@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Trees;
 internal sealed class AclIndex
 {
     /// <summary>
-    /// The permissions of an identity, and the offset of its first entry in the list; 0 in an empty place. Only an entry with the same hash
+    /// The permissions of an identity, and the offset of its first entry in the list; 0 in an empty slot. Only an entry with the same hash
     /// is read.
     /// </summary>
     private record struct Grant(uint Hash, int Entry, Permissions Permissions);
@@ -77,7 +77,7 @@ internal sealed class AclIndex
         grant = new(hash, grant.Entry == 0 ? offset : grant.Entry, grant.Permissions | entry.Permissions);
     }
 
-    /// <summary>Finds the place of an identity, or the empty place for it.</summary>
+    /// <summary>Finds an identity's slot, or the empty slot where it belongs.</summary>
     private ref Grant Find(ReadOnlySpan<byte> list, ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id, out uint hash)
     {
         hash = (uint)Hash64.Bytes(id, _key);

@@ -11,7 +11,7 @@ internal sealed partial class AclTable
     /// <summary>The id of the list with all permissions for world:anyone. It is never counted and never freed.</summary>
     public const int OpenToAll = 0;
 
-    /// <summary>The owner of the list with the id 0 in <see cref="Blobs"/>. Lower numbers are slots of znodes.</summary>
+    /// <summary>The owner number of ACL 0 in <see cref="Blobs"/>. Lower owner numbers are znode slots.</summary>
     public const int FirstOwner = 1 << 30;
 
     private const ulong DigestSalt = 0x6A09E667F3BCC908;

@@ -35,7 +35,7 @@ internal interface IBlobOwners
 /// </remarks>
 internal sealed class Blobs
 {
-    /// <summary>The bytes of free blocks that <see cref="Compact"/> leaves, in addition to a sixteenth of the used ones.</summary>
+    /// <summary>The free space that <see cref="Compact"/> tolerates, in addition to a sixteenth of the used space.</summary>
     public const int SpareBytes = 2 << 20;
 
     private const int UnitShift = 3, ChunkShift = 14, ChunkUnits = 1 << ChunkShift, UnitMask = ChunkUnits - 1;
@@ -66,7 +66,7 @@ internal sealed class Blobs
     private Chunk[] _chunks = new Chunk[8];
     private int _chunkCount;
     private int _firstEmptyChunk;                      // first chunk + 1 without arrays
-    private long _usedBytes, _freeBytes;               // of the blocks in chunks, each with its owner
+    private long _usedBytes, _freeBytes;               // including each block's owner entry
 
     /// <summary>The size of the stored bytes, without rounding.</summary>
     public long Bytes { get; private set; }
@@ -80,7 +80,7 @@ internal sealed class Blobs
     /// <summary>The stored bytes; empty for null.</summary>
     public ReadOnlySpan<byte> this[Blob blob] => blob.Length <= 0 ? default : BlockOf(blob);
 
-    /// <summary>Stores a copy of <paramref name="bytes"/>, or null, for an owner that is not negative.</summary>
+    /// <summary>Stores a copy of <paramref name="bytes"/>, or null. The owner number must not be negative.</summary>
     public Blob Store(int owner, ReadOnlySpan<byte> bytes, bool isNull = false)
     {
         if (isNull)
@@ -180,8 +180,8 @@ internal sealed class Blobs
     }
 
     /// <summary>
-    /// Returns the number of blocks for a new chunk. The free blocks in a new chunk of every class together are smaller than those that
-    /// <see cref="Compact"/> leaves, so it always finds a class that it can improve.
+    /// Returns the number of blocks for a new chunk. One new chunk per size class adds up to less free space than <see cref="Compact"/>
+    /// tolerates, so compaction always finds a class that it can improve.
     /// </summary>
     private int NewChunkBlocks(int sizeClass)
     {
@@ -189,7 +189,8 @@ internal sealed class Blobs
         var addressable = UnitMask / units + 1;   // a place only has to reach the start of the last block
         var live = _classes[sizeClass].Live;
 
-        // Chunks of large blocks reach the large object heap early, or those of all classes would leave 50 MB for the collector to move.
+        // Grow chunks of large blocks to large object heap size early. Otherwise, across all size classes, the garbage collector would have
+        // 50 MB of smaller chunks to move.
         var fewest = units > LargeBlockUnits ? Math.Min(live, LargeObjectUnits / units + 1) : SmallestUnits / units;
         return Math.Clamp(live / 32, Math.Max(fewest, 1), addressable);
     }

@@ -7,7 +7,9 @@ namespace Quorate.Kernel.Trees;
 /// </remarks>
 internal static class ContainerRules
 {
-    /// <summary>Returns the age that has made a znode due; zero for an emptied container, whose age does not matter.</summary>
+    /// <summary>
+    /// Returns the age at which a znode becomes due for deletion; zero for an emptied container, whose age does not matter.
+    /// </summary>
     public static TimeSpan LifetimeOf(Tree tree, int slot, TimeSpan neverUsed)
     {
         var owner = tree.OwnerOf(slot);
@@ -25,10 +27,12 @@ internal static class ContainerRules
         MayDelete(tree, slot, now) && !KeepsData(tree, slot)
         && (EphemeralType.IsTtl(tree.OwnerOf(slot)) || WasUsed(tree, slot) || IsOlder(tree, slot, now, neverUsed));
 
-    /// <summary>Whether a znode is a container that stays, because its data was set after its creation and is not empty.</summary>
+    /// <summary>
+    /// Whether a znode is a container that must not be cleaned up, because its data was set after its creation and is not empty.
+    /// </summary>
     /// <remarks>
-    /// The data of the creation does not count, because some clients give every znode a default, such as their address. Neither does data
-    /// that was set before the last child expired: Curator's PersistentTtlNode is such a container.
+    /// Data passed to create does not count, because some clients give every znode a default, such as their address. Neither does data that
+    /// was set before the last child expired: Curator's PersistentTtlNode is such a container.
     /// </remarks>
     public static bool KeepsData(Tree tree, int slot)
     {

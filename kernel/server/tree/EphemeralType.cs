@@ -7,7 +7,7 @@ internal static class EphemeralType
     public const long Container = long.MinValue;
 
     /// <summary>
-    /// The value for a container that the expiry of a TTL child has emptied. It is that of a TTL of 0, which no client can request. Only
+    /// The value for a container that became empty when a TTL child expired. It is encoded as a TTL of 0, which no client can request. Only
     /// the tree and its snapshots have it: <see cref="Tree.OwnerOf"/> returns <see cref="Container"/>.
     /// </summary>
     public const long ExpiredContainer = TtlMark;
@@ -17,7 +17,9 @@ internal static class EphemeralType
     /// <summary>Returns the value for a time to live.</summary>
     public static long Ttl(long milliseconds) => TtlMark | (milliseconds & TtlBits);
 
-    /// <summary>Whether the value is for a time to live. The first byte does not decide: session ids can begin with 0xff too.</summary>
+    /// <summary>
+    /// Whether the value is for a time to live. Checking the first byte is not enough: session ids can begin with 0xff too.
+    /// </summary>
     public static bool IsTtl(long owner) => (owner & ~TtlBits) == TtlMark;
 
     /// <summary>Returns the time to live in milliseconds.</summary>

@@ -107,7 +107,7 @@ internal sealed class Ephemerals
         Add(slot, row == Tree.None ? 0 : _places[_rows[row].Last].Ordinal + 1);
     }
 
-    /// <summary>Adds an ephemeral with its former ordinal; returns false if that ordinal is not the highest of the session.</summary>
+    /// <summary>Adds an ephemeral with its saved ordinal; returns false if that ordinal is not the highest of the session.</summary>
     public bool Add(int slot, long ordinal)
     {
         var session = _slots[slot].EphemeralOwner;

@@ -72,7 +72,7 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
         Count--;
     }
 
-    /// <summary>Empties all buckets. The cost depends on their present number, not on the largest that the table ever had.</summary>
+    /// <summary>Empties all buckets. The cost depends on their current number, not on the largest that the table ever had.</summary>
     public void Clear()
     {
         for (int chunk = 0, left = (1 << _level) + _split; left > 0; chunk++, left -= ChunkHeads)

@@ -26,12 +26,12 @@ internal static class Paths
     }
 
     /// <summary>
-    /// Whether a stored path can be that of a znode with a parent. Its characters do not count, because older versions of ZooKeeper
+    /// Whether a stored path can be that of a znode with a parent. Its characters are not checked, because older versions of ZooKeeper
     /// allowed more of them.
     /// </summary>
     public static bool IsChild(ReadOnlySpan<byte> path) => path is [(byte)'/', not (byte)'/', ..] and not [.., (byte)'/'];
 
-    /// <summary>Whether a path ends with ten digits, as that of a sequential znode does. No znode stores that it is sequential.</summary>
+    /// <summary>Whether a path ends with ten digits, as that of a sequential znode does. Znodes have no sequential flag.</summary>
     public static bool HasSuffix(ReadOnlySpan<byte> path) =>
         path.Length > 10 && !path[^10..].ContainsAnyExceptInRange((byte)'0', (byte)'9');
 

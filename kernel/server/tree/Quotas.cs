@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Trees;
 /// All replicated state is in those znodes. A quota is active while its limits znode exists; its counters are the text in its stats znode,
 /// which is updated in place. So snapshots and undo need nothing special for quotas. This class has the number of limits znodes, so that a
 /// tree without quotas has no cost, and the quotas as they were before the current transaction. All operations of the transaction are
-/// checked against these former quotas, so together they may exceed a limit.
+/// checked against these saved quotas, so together they may exceed a limit.
 /// </remarks>
 internal sealed class Quotas
 {
@@ -69,10 +69,10 @@ internal sealed class Quotas
     /// <summary>Records that a znode was removed from the tree, for any reason.</summary>
     internal void Left(ReadOnlySpan<byte> path) => Active -= IsLimits(path) ? 1 : 0;
 
-    /// <summary>Begins a transaction: until <see cref="Forget"/>, the former state of changed quotas is kept.</summary>
+    /// <summary>Begins a transaction: until <see cref="Forget"/>, the previous state of changed quotas is kept.</summary>
     internal void Begin() => _remembers = true;
 
-    /// <summary>Keeps the former state of a quota, if a change of this znode is the first in the transaction to alter it.</summary>
+    /// <summary>Keeps the previous state of a quota, if a change of this znode is the first in the transaction to alter it.</summary>
     internal void Remember(ReadOnlySpan<byte> path)
     {
         if (!_remembers)
@@ -199,7 +199,7 @@ internal sealed class Quotas
         var above = Tree.None;
         var inTree = new Hash64.Prefixes(_key);
         var inSaved = new Hash64.Prefixes(_key);
-        var folder = _tree.Find(SystemNodes.Quota);   // the znode for the present level; without it there is no quota below
+        var folder = _tree.Find(SystemNodes.Quota);   // the quota znode for this level; if missing, no quota exists below
         _path.Clear();
         _path.Append(SystemNodes.Quota);
         for (int start = 0, end; start < path.Length && (former || folder != Tree.None); start = end)

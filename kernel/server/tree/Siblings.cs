@@ -47,7 +47,7 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
         return list < 0 ? (0, 0) : (_lists[list].Descendants, _lists[list].DataBytes);
     }
 
-    /// <summary>Adds to the totals of all znodes above a znode. Negative numbers are for what is removed.</summary>
+    /// <summary>Adds to the subtree totals of all of a znode's ancestors. Removals pass negative numbers.</summary>
     public void AddToTotalsAbove(int slot, int znodes, long dataBytes)
     {
         for (var above = slots[slot].Parent; above >= 0; above = slots[above].Parent)
@@ -75,7 +75,7 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
         Restore(child);
     }
 
-    /// <summary>Inserts a child between its former neighbours, which must be adjacent.</summary>
+    /// <summary>Inserts a child between its previous neighbours, which must be adjacent.</summary>
     public void Restore(int child)
     {
         ref readonly var znode = ref slots[child];

@@ -15,9 +15,7 @@ internal interface ISlot
 /// references to slots are invalid after a <see cref="Take"/>. The free list is last in, first out. So operations undone in reverse order
 /// find the free list as it was, and <see cref="TakeBack"/> can restore an element into its former slot. A full chunk is large enough for
 /// the large-object heap, where it is not moved, and has no references for the garbage collector to follow.
-/// <para>
-/// A slot lies at the position of its number, until <see cref="Compact"/> moves it. Its number never changes, so no link has to change.
-/// </para>
+/// <para>A slot's position equals its number until <see cref="Compact"/> moves it. Its number never changes, so links stay valid.</para>
 /// </remarks>
 internal sealed class Slab<T> where T : struct, ISlot
 {
@@ -41,7 +39,7 @@ internal sealed class Slab<T> where T : struct, ISlot
     /// <summary>The memory of the slots, free ones included, in bytes.</summary>
     public long RetainedBytes => _chunkBytes + (_moves?.RetainedBytes ?? 0);
 
-    /// <summary>The element in a slot. A free slot has the content of any element that was returned.</summary>
+    /// <summary>The element in a slot. A free slot holds the stale content of some freed element.</summary>
     public ref T this[int slot]
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]

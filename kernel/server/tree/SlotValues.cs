@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A value for each slot that needs one. The memory follows the number of values, however their slots are spread.</summary>
+/// <summary>A sparse map from slots to values. Its memory is proportional to the number of values, not to the slot range.</summary>
 internal sealed class SlotValues<T> where T : struct
 {
     private struct Entry : IHashed

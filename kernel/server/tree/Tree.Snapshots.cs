@@ -12,8 +12,8 @@ internal sealed partial class Tree
     public bool IsInSnapshot => _cursor is not null;
 
     /// <summary>
-    /// Whether the snapshot has yet to write the former state of changed znodes. A <see cref="Sweep"/> would copy all of that into its sink
-    /// at once, so the next entry should wait.
+    /// Whether the snapshot has yet to write the old state of changed znodes. A <see cref="Sweep"/> would copy all of that into its sink at
+    /// once, so the next entry should wait.
     /// </summary>
     public bool IsSnapshotBehind => _cursor is { IsBehind: true };
 
@@ -22,7 +22,8 @@ internal sealed partial class Tree
 
     /// <summary>Begins a snapshot of the current state. Only one runs at a time, and it cannot begin inside a transaction.</summary>
     /// <param name="sink">Receives the records.</param>
-    /// <param name="overflowBytes">The bytes of changing znodes that a full sink still gets at once.</param>
+    /// <param name="overflowBytes">How many bytes of changing znodes may still be written to a full sink before further ones are
+    /// postponed.</param>
     public void BeginSnapshot(ISnapshotSink sink, int overflowBytes = TreeCursor.OverflowBytes)
     {
         Invariant.Holds(_cursor is null && !_undo.IsOpen);
@@ -93,7 +94,7 @@ internal sealed partial class Tree
     }
 
     /// <summary>Completes loading: indexes the paths, links children to their parents, and sorts them where necessary.</summary>
-    /// <exception cref="InvalidContentException">The znodes are no tree.</exception>
+    /// <exception cref="InvalidContentException">The znodes do not form a tree.</exception>
     public void FinishLoad()
     {
         InvalidContentException.ThrowUnless(_loading is not null && IsLive(Root), "the root is missing");

@@ -1,13 +1,13 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>What the tree derives from a znode's data.</summary>
-/// <param name="Digest">The part of the znode's contribution that depends on the data.</param>
+/// <summary>The values that the tree derives from a znode's data.</summary>
+/// <param name="Digest">The part of the znode's digest contribution that depends on the data.</param>
 /// <param name="Quota">The numbers in the text, if the znode belongs to a quota.</param>
 internal readonly record struct DataSummary(Digest Digest, QuotaValues Quota);
 
 /// <summary>
-/// The summaries of long data. The request that stores the data pays for reading it once. Later requests use the summary, so their cost
-/// does not depend on data that they did not send. Summaries follow from the data, so snapshots do not contain them.
+/// Caches the digest and quota values of long data. They are computed once, by the request that stores the data. Later requests use the
+/// summary, so their cost does not depend on data that they did not send. Summaries follow from the data, so snapshots do not contain them.
 /// </summary>
 internal sealed partial class Tree
 {
@@ -66,7 +66,7 @@ internal sealed partial class Tree
 
     private QuotaValues ParseQuota(int slot) => QuotaValues.Parse(Touch(_slots[slot].Data));
 
-    /// <summary>Returns stored bytes that the caller reads completely, and counts them.</summary>
+    /// <summary>Returns stored bytes, and counts reading all of them as work.</summary>
     private ReadOnlySpan<byte> Touch(Blob blob)
     {
         Work.Touch(blob.Size);

@@ -17,7 +17,7 @@ internal sealed partial class Tree
         Quotas.Remember(path);
         BeforeChange(parent, UndoKind.Children);
         ref var above = ref _slots[parent];
-        if (above.Cversion != int.MaxValue)   // the maximum stays: the counter of sequential names never goes back
+        if (above.Cversion != int.MaxValue)   // saturates, so that sequence numbers never go backward
             above.Cversion++;
         above.Pzxid = zxid;
         ClearExpired(parent);

@@ -3,9 +3,9 @@ namespace Quorate.Kernel.Trees;
 /// <summary>The tree of znodes: slots in chunked arrays, with an index by full path, and children in the order of their creation.</summary>
 /// <remarks>
 /// A change calls <see cref="BeforeChange"/> for the znodes that exist before it, and <see cref="AfterChange"/> for those that exist
-/// afterwards. There the snapshot in progress writes the old state, the
-/// transaction records how to undo the change, and the digest is updated. The tree checks no permissions or limits; its caller does. Reads
-/// change nothing. Spans refer to the tree's own memory and are valid until the next change.
+/// afterwards. In these hooks, the snapshot in progress writes the old state, the transaction records how to undo the change, and the
+/// digest is updated. The tree checks no permissions or limits; its caller does. Reads change nothing. Spans refer to the tree's own memory
+/// and are valid until the next change.
 /// </remarks>
 internal sealed partial class Tree : IBlobOwners
 {

@@ -3,17 +3,19 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Trees;
 
 /// <summary>
-/// A snapshot in progress: a position that passes the slots while the tree changes (docs/design/snapshots.md#moving-cursor).
+/// A snapshot in progress: a cursor that moves through the slots while the tree changes (docs/design/snapshots.md#moving-cursor).
 /// </summary>
 /// <remarks>
-/// A znode that the position has not reached is written before its first change. So each znode is written once, in its state at the start.
+/// A znode that the cursor has not reached is written before its first change. So each znode is written once, in its state at the start.
 /// Slots used since the start are marked as visited. So the order of the records is arbitrary, and loading does not depend on it. The marks
 /// are here and not in the slots, where undoing a transaction would restore them. For every snapshot the sum of all written znodes is
 /// compared with the digest at the start.
 /// </remarks>
 internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int overflowBytes)
 {
-    /// <summary>The bytes of changing znodes that a full sink gets at once, so that ordinary writes never wait for a snapshot.</summary>
+    /// <summary>
+    /// How many bytes of changing znodes may still be written to a full sink, so that ordinary writes never wait for a snapshot.
+    /// </summary>
     public const int OverflowBytes = 1 << 20;
 
     /// <summary>The number of slots visited for each znode in the budget. Free and visited slots cost little.</summary>
@@ -28,14 +30,14 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
     private readonly int _expectedCount = tree.Count;
     private readonly Digest _expected = tree.Digest;
     private readonly SlotSet _visited = new();
-    // In chunks, because the end of a session can postpone all its ephemerals. One queue would double, and never shrink.
+    // Chunked, because closing a session can postpone all its ephemerals. A single queue would grow by doubling and never shrink.
     private readonly Queue<Queue<(Znode Znode, long EphemeralOrdinal)>> _postponed = new();
     private Queue<(Znode Znode, long EphemeralOrdinal)> _lastChunk = new();
     private Digest _written;
     private int _count, _position, _lists;
     private long _overflow;   // the bytes written since the sink became full
 
-    /// <summary>Whether the former states of changed znodes wait for room in the sink.</summary>
+    /// <summary>Whether the old states of changed znodes are waiting for space in the sink.</summary>
     public bool IsBehind => _postponed.Count > 0;
 
     /// <summary>Writes up to <paramref name="budget"/> znodes, fewer if the sink is full.</summary>
@@ -65,7 +67,7 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
             WriteOrPostpone(tree.StateOf(slot));
     }
 
-    /// <summary>Writes the former states of changed znodes.</summary>
+    /// <summary>Writes the postponed old states of changed znodes.</summary>
     public void WritePostponed(bool evenIfFull)
     {
         while (IsBehind && (evenIfFull || !sink.IsFull))

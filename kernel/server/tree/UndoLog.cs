@@ -15,7 +15,7 @@ internal enum UndoKind : byte
     Deleted,
 }
 
-/// <summary>The changes of the current transaction, in order, each with the znode's former state.</summary>
+/// <summary>The changes of the current transaction, in order, each with the znode's previous state.</summary>
 /// <remarks>
 /// When the changes are undone in reverse order, each undo finds the state as it was directly after its change. So links need no log of
 /// their own: a deleted znode has its former neighbours again, and its slot is the one that was freed last. The marks of a snapshot in

@@ -21,7 +21,9 @@ internal struct Znode : IHashed
     public long Mtime;
     /// <summary>The stored owner; see <see cref="EphemeralType"/>.</summary>
     public long Owner;
-    /// <summary>Increases among siblings in the order of their creation. An imported znode has its czxid, which a multi shares.</summary>
+    /// <summary>
+    /// Increases among siblings in the order of their creation. An imported znode uses its czxid, so siblings from one multi share a value.
+    /// </summary>
     public long Ordinal;
     public int Version;
     /// <summary>The stored cversion: the number of children ever created.</summary>

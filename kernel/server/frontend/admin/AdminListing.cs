@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>A sorted and optionally grouped list of what an <see cref="IAdminView"/> lists.</summary>
+/// <summary>Collects the output of an <see cref="IAdminView"/> listing, sorts it, and optionally groups it.</summary>
 /// <remarks>
 /// Four-letter words that list things are meant for small servers and occasional use. So the list is limited in lines and in bytes, and its
 /// last line says how many lines were left out.
@@ -112,7 +112,10 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
         WriteLeftOut(text);
     }
 
-    /// <summary>Appends a valid path and returns its offset. Such a path can still break a line or turn the direction of writing.</summary>
+    /// <summary>
+    /// Appends a path and returns its offset. Escapes Unicode line separators and format characters such as bidi overrides, which valid
+    /// paths may contain.
+    /// </summary>
     private int AppendEscaped(ReadOnlySpan<byte> path)
     {
         var start = _lines.Length;
@@ -140,7 +143,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     {
         if (_leftOut > 0)
             text.Add("... and "u8).Add(_leftOut).Add(" more"u8).Line();
-        if (_leftOut > 0 && IsFull)   // otherwise only paths are missing that the caller may not see
+        if (_leftOut > 0 && IsFull)   // otherwise the only omitted paths are those hidden from the caller
             text.Cut?.Invoke(_lines.Length + _hiddenBytes > limits.ListingBytes
                 ? new("quorate.maxListingBytes", limits.ListingBytes) : new("quorate.maxListingLines", limits.ListingLines));
     }

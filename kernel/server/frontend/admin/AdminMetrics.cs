@@ -15,7 +15,7 @@ internal static class AdminMetrics
                 Write(text, metric, value);
     }
 
-    /// <summary>Returns ZooKeeper's words for a serving member. Standalone and read-only servers have none.</summary>
+    /// <summary>Returns ZooKeeper's peer_state value for a serving member. Standalone and read-only servers have none.</summary>
     private static string? PeerStateOf(string mode) => mode switch
     {
         "leader" => "leading - broadcast",

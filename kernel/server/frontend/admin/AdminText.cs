@@ -6,7 +6,7 @@ internal readonly struct AdminText(Arena arena)
     private const int ValueBytesMax = 40;
     private const long LastMillisecond = 253402300799999;   // in the year 9999
 
-    /// <summary>Is told the limit because of which a list is not complete.</summary>
+    /// <summary>Called with the exceeded limit when a listing is truncated.</summary>
     public Action<StateMachine.ExceededLimit>? Cut { get; init; }
 
     public AdminText Add(ReadOnlySpan<byte> utf8)

@@ -25,7 +25,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
     private static readonly string[] Listings = ["cons", "dump", "wchc", "wchp"];
 
     /// <summary>Writes the answer to a four-letter word.</summary>
-    /// <param name="bytes">The four-letter word and its argument: stmk has a mask, and mntr the lines that only the host knows.</param>
+    /// <param name="bytes">The four-letter word and its argument: the mask for stmk, or the host's own metric lines for mntr.</param>
     /// <param name="view">The state of the server.</param>
     /// <param name="text">Receives the answer.</param>
     /// <param name="maySee">Returns whether the caller may see a path; null if the server would refuse the caller's requests.</param>
@@ -107,7 +107,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
             text.Add("Proposal sizes last/min/max: "u8).Add(statistics.ProposalSize.Last);
             text.Add("/"u8).Add(statistics.ProposalSize.Min).Add("/"u8).Add(statistics.ProposalSize.Max).Line();
         }
-        // After all lines of ZooKeeper, so that programs find those at their usual positions.
+        // Quorate's own lines come last, so that parsers find ZooKeeper's lines at their usual positions.
         if (view.Ensemble is not { } ensemble)
             return;
         text.Add("Term: "u8).Add((long)ensemble.Term.Value).Line();

@@ -19,9 +19,11 @@ internal interface IAdminView
     string Mode { get; }
     /// <summary>The status of this member in its ensemble; null on a standalone server.</summary>
     EnsembleStatus? Ensemble { get; }
-    /// <summary>The disks of the present members that the autopilot has replaced; null without an autopilot.</summary>
+    /// <summary>The number of disks that autopilot has replaced for the current members; null without autopilot.</summary>
     long? ReplacedDisks { get; }
-    /// <summary>The servers that are only in the file of wanted members, or only in the ensemble; null without a usable file.</summary>
+    /// <summary>
+    /// The number of servers that are in only one of the desired-members file and the cluster; null without a usable file.
+    /// </summary>
     long? PendingMembers { get; }
 
     /// <summary>The zxid of the last applied transaction.</summary>
@@ -32,9 +34,8 @@ internal interface IAdminView
     /// <summary>The size of all paths and data, in bytes.</summary>
     long ApproximateDataSize { get; }
     int SessionCount { get; }
-    /// <summary>The size of the state.</summary>
     StateSize StateSize { get; }
-    /// <summary>The limits on it, which the leader has set.</summary>
+    /// <summary>The limits on the state size, as set by the leader.</summary>
     StateSize StateLimits { get; }
     int ConnectionCount { get; }
     int OutstandingRequests { get; }
@@ -53,7 +54,7 @@ internal interface IAdminView
     long TraceMask { get; set; }
     void ResetConnectionStatistics();
 
-    // The receiver sorts what is listed. The order of these calls is free, but must be deterministic.
+    // The receiver sorts the items, so the methods below may list them in any deterministic order.
 
     /// <summary>Lists every connection, including the one that sent the four-letter word.</summary>
     void ListConnections(IAdminListing to);

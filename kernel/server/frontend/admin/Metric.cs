@@ -28,8 +28,8 @@ internal sealed class Metric(
     public MetricKind Kind { get; } = kind;
 
     /// <summary>
-    /// The name in ZooKeeper's Prometheus output. In mntr it follows zk_. Each part of a <see cref="MetricKind.Sizes"/> or
-    /// <see cref="MetricKind.Latency"/> has a line of its own in both, such as min_ and the name.
+    /// The name in ZooKeeper's Prometheus output. mntr adds the prefix zk_. In both outputs, each part of a <see cref="MetricKind.Sizes"/>
+    /// or <see cref="MetricKind.Latency"/> has its own line, such as min_latency.
     /// </summary>
     public string Name { get; } = name;
 
@@ -45,10 +45,12 @@ internal sealed class Metric(
     /// <summary>The unit, in the notation of OpenTelemetry: ms, By for bytes, or null for the number of something.</summary>
     public string? Unit { get; } = unit;
 
-    /// <summary>Returns the current value; null if the metric does not apply to the server, such as a leader's to a follower.</summary>
+    /// <summary>
+    /// Returns the current value; null if the metric does not apply to the server, such as a leader metric on a follower.
+    /// </summary>
     internal MetricValue? Read(IAdminView view) => read(view);
 
-    /// <summary>Sets the value to zero, if srst does that.</summary>
+    /// <summary>Resets the value, if it is one of those that srst resets.</summary>
     internal void Reset(ServerStatistics statistics) => reset?.Invoke(statistics);
 }
 

@@ -5,7 +5,7 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel;
 
 /// <summary>
-/// The table of metrics. The four-letter words mntr and srst read it, and the meters of hosts. A new counter needs a row here, a field in
+/// The table of metrics, used by mntr, srst and the hosts' meters. A new counter needs a row here, a field in
 /// <see cref="ServerStatistics"/>, and the code that increases it.
 /// </summary>
 internal static class Metrics

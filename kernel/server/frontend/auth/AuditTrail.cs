@@ -2,26 +2,26 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>Reports to the trace what clients have changed or tried to change, and what they were not permitted to read.</summary>
+/// <summary>The audit trail: reports clients' writes, successful or not, and their denied reads to the trace.</summary>
 /// <remarks>
-/// The member that proposed an entry reports it when it is applied, whether the client is still there or not. Each change has a report, and
-/// a refused request has a single one, so that a client without permissions cannot multiply its bytes.
+/// The member that proposed an entry reports it when it is applied, even if the client has disconnected. Each change gets its own record,
+/// but a rejected request gets only one, so that an unauthorized client cannot use a multi to flood the audit log.
 /// </remarks>
 internal sealed class AuditTrail(ITrace trace)
 {
-    /// <summary>The error code of a reply lies behind the length of the frame, the xid and the zxid.</summary>
+    /// <summary>The offset of a reply's error code, after the frame length, the xid and the zxid.</summary>
     private const int ErrorAt = sizeof(int) + sizeof(int) + sizeof(long);
 
-    /// <summary>The length beyond which the names in a report are cut. Every client can choose unverified names.</summary>
+    /// <summary>The lengths at which names are truncated. The limit is lower for unverified names, which any client can choose.</summary>
     private const int VerifiedLength = 256, UnverifiedLength = 64;
 
     /// <summary>The connections, open or closed, whose writes are not all applied.</summary>
     private readonly Dictionary<SessionId, Connection> _writers = [];
 
-    /// <summary>What the reports of a request have in common.</summary>
+    /// <summary>The fields shared by all audit records of one request.</summary>
     private readonly record struct Author(string User, byte[]? Endpoint, SessionId Session, Zxid Zxid = default);
 
-    /// <summary>Keeps a connection that has proposed a write, until its writes are applied or its session has left it.</summary>
+    /// <summary>Remembers a writing connection for the audit records, until its writes are applied or its session moves or ends.</summary>
     public void Proposed(Connection connection)
     {
         if (trace.SeesRequests)
@@ -36,7 +36,7 @@ internal sealed class AuditTrail(ITrace trace)
             return;
         var isOwn = command.Origin == self;
         var server = new Author("server", null, command.Session, outcome.Zxid);
-        // The entries of a former disk of this member were reported when that disk applied them.
+        // Entries proposed with this member's previous disk were already reported before the disk was replaced.
         var isOfThisDisk = isOwn && command.Incarnation.DiskId == diskId;
         if (isOfThisDisk && command.Kind is CommandKind.Write or CommandKind.CloseSession)
             ReportWrite(command, outcome, reply);
@@ -50,7 +50,10 @@ internal sealed class AuditTrail(ITrace trace)
             _writers.Remove(command.Session);
     }
 
-    /// <summary>Reports a write that was refused at once, or a read without permission; of a multiRead, the first one.</summary>
+    /// <summary>
+    /// Reports a write that was rejected without being proposed, or a denied read. For a multiRead, only the first denied operation is
+    /// reported.
+    /// </summary>
     public void Read(Connection connection, OpCode op, ReadOnlySpan<byte> record, ReadOnlySpan<byte> answer)
     {
         if (!trace.SeesRequests)
@@ -71,7 +74,7 @@ internal sealed class AuditTrail(ITrace trace)
     }
 
     /// <summary>Reports an auth packet that has failed or added an identity. The path is its scheme.</summary>
-    /// <remarks>A client may swap scheme and credentials, so the scheme ends before a password.</remarks>
+    /// <remarks>A client may put user:password in the scheme field by mistake, so the scheme is cut at the first colon.</remarks>
     public void Authenticated(Connection connection, ReadOnlySpan<byte> identities, ReadOnlySpan<byte> scheme, ErrorCode error)
     {
         if (!trace.SeesRequests)
@@ -111,7 +114,7 @@ internal sealed class AuditTrail(ITrace trace)
             Report(author, command.Op, PathOf(command.Op, hasCreated ? reply : command.Body), outcome.Error);
     }
 
-    /// <summary>Reports each change of a multi, or the operation because of which it has failed.</summary>
+    /// <summary>Reports each change of a multi, or the operation that made it fail.</summary>
     private void ReportMulti(in Author author, ReadOnlySpan<byte> record, MultiReply results)
     {
         var reader = new JuteReader(record);
@@ -166,7 +169,7 @@ internal sealed class AuditTrail(ITrace trace)
             var name = isDigest ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))] : identity.Id;
             if (isDigest && !listed.Contains(identity.Scheme, identity.Id))
             {
-                // The older names give way, so that the report of each auth packet has the name that it adds.
+                // Drop the older names, so that each auth packet's record shows the name that it added.
                 if (unverified.Length > UnverifiedLength)
                     unverified.Clear().Append(",…");
                 Append(unverified, "unverified"u8, name, UnverifiedLength);
@@ -184,7 +187,7 @@ internal sealed class AuditTrail(ITrace trace)
 
     private static void Append(StringBuilder text, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> name, int lengthMax)
     {
-        // The cut may divide a character.
+        // Truncation may split a UTF-8 sequence.
         var shown = name.Length > lengthMax
             ? Encoding.UTF8.GetString(name[..lengthMax]).TrimEnd('\ufffd') + "…" : Encoding.UTF8.GetString(name);
         text.Append(',').Append(Encoding.UTF8.GetString(kind)).Append(name.IsEmpty ? "" : ":")

@@ -20,7 +20,7 @@ internal static class AuthPackets
         RequestHeader.TryRead(frame, out var header, out _) && header.Op is OpCode.Auth or OpCode.Sasl
         && !ConnectRequest.TryRead(frame, out _);
 
-    /// <summary>Encodes what the server needs of a request, if it is an auth or sasl packet.</summary>
+    /// <summary>Copies an auth or sasl packet with its secrets removed or hashed.</summary>
     /// <param name="frame">A frame of a client other than its first, without the length prefix.</param>
     /// <param name="settings">The settings of the server.</param>
     /// <param name="into">Receives the packet.</param>
@@ -30,7 +30,7 @@ internal static class AuthPackets
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op is not (OpCode.Auth or OpCode.Sasl))
             return false;
-        // Of a packet that cannot be read, only the header remains. The server cannot read such a packet either.
+        // A malformed packet is reduced to its header, so the server still rejects it as malformed.
         header.Write(new(into));
         if (header.Op == OpCode.Auth)
             WriteAuth(record, settings, isListed, new(into));
@@ -47,7 +47,7 @@ internal static class AuthPackets
             return;
         var type = writer.Gap();
         writer.Patch(type, 0);
-        // No scheme has a colon. A password follows the colon if a client has put digest:user:password there.
+        // No valid scheme contains a colon. Cut there, in case the client sent digest:user:password as the scheme.
         var colon = request.Scheme.IndexOf((byte)':');
         var scheme = colon >= 0 ? request.Scheme[..(colon + 1)] : request.Scheme;
         writer.Buffer(scheme);

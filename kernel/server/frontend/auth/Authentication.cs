@@ -5,7 +5,10 @@ namespace Quorate.Kernel.Frontend;
 internal sealed class Authentication(
     Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
 {
-    /// <summary>The packets that a connection may send before it has logged in. Its socket takes all their replies, read or not.</summary>
+    /// <summary>
+    /// The maximum number of auth and sasl packets before login. All their replies fit in the socket buffer, even if the client does not
+    /// read.
+    /// </summary>
     public const int LoginPacketsMax = 64;
 
     private readonly AuthenticationProviders _providers = new(settings);
@@ -73,7 +76,7 @@ internal sealed class Authentication(
     }
 
     /// <summary>Handles a sasl packet that the host has not evaluated. Like ZooKeeper without SASL, it answers with a null token.</summary>
-    /// <remarks>kazoo then sends its token again, without end. So the second packet is refused.</remarks>
+    /// <remarks>kazoo would then resend its token forever, so the second packet is rejected.</remarks>
     public void Sasl(Connection connection, int xid, ReadOnlySpan<byte> record, Effects effects)
     {
         var reader = new JuteReader(record);
@@ -169,7 +172,9 @@ internal sealed class Authentication(
         Send(connection, start, effects);
     }
 
-    /// <summary>Sends the reply that begins at a position of the arena, and closes a connection whose login does not end.</summary>
+    /// <summary>
+    /// Sends the reply that starts at an arena offset. Closes the connection if it has sent too many packets without logging in.
+    /// </summary>
     private void Send(Connection connection, int start, Effects effects)
     {
         connections.Reply(connection, start, effects);
@@ -196,7 +201,7 @@ internal sealed class Authentication(
     {
         statistics.AuthFailures++;
         var fault = step.Fault.IsEmpty ? "the client started another exchange" : Encoding.UTF8.GetString(step.Fault);
-        if (!_toleratesFailedSasl || connection.Login.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
+        if (!_toleratesFailedSasl || connection.Login.IsSaslOver)   // a second failure is not tolerated: kazoo would retry forever
         {
             RefuseSasl(connection, step.Xid, $"SASL failed: {fault}", effects, step.Identity);
             return;

@@ -3,7 +3,9 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>What a caller without a session may see of the tree, by a four-letter word or over HTTP: no more than with requests.</summary>
+/// <summary>
+/// ACL checks for callers without a session (four-letter words and HTTP), so that they see no more of the tree than a client could.
+/// </summary>
 /// <param name="tree">The tree.</param>
 /// <param name="identities">The identities of the caller, encoded.</param>
 /// <param name="skipAcl">Whether access control lists are ignored.</param>
@@ -11,7 +13,7 @@ internal sealed class CallerAccess(Tree tree, byte[] identities, bool skipAcl)
 {
     private readonly Access _access = new();
 
-    /// <summary>The work of the decisions so far, in bytes touched.</summary>
+    /// <summary>The work of the ACL checks so far, in bytes touched.</summary>
     public long Work => _access.Work.Bytes;
 
     /// <summary>Returns whether a znode may be read.</summary>
@@ -23,7 +25,7 @@ internal sealed class CallerAccess(Tree tree, byte[] identities, bool skipAcl)
     /// <summary>Returns whether a path may be shown: its parent exists and may be read, and so may its znode if there is one.</summary>
     public bool MaySee(ReadOnlySpan<byte> path)
     {
-        // A client can watch any text, also one that controls a terminal.
+        // A client can watch an arbitrary string, including terminal escape sequences.
         if (!Paths.IsValid(path))
             return false;
         var (parent, slot) = (tree.Find(Paths.Parent(path)), tree.Find(path));

@@ -11,16 +11,16 @@ internal readonly ref struct SaslStep
     internal int Xid { get; private init; }
     /// <summary>The server's token for the client; empty for none.</summary>
     internal ReadOnlySpan<byte> Token { get; private init; }
-    /// <summary>The identity that the exchange has proven, or after a fault only claimed; empty if it goes on.</summary>
+    /// <summary>The proven identity, or the claimed one after a failure; empty while the exchange continues.</summary>
     internal ReadOnlySpan<byte> Identity { get; private init; }
     /// <summary>Why the exchange has failed, for the log; empty if it has not.</summary>
     internal ReadOnlySpan<byte> Fault { get; private init; }
 
-    /// <summary>Encodes a step of an exchange that goes on or has succeeded.</summary>
+    /// <summary>Encodes a step of an exchange that continues or has succeeded.</summary>
     /// <param name="into">Receives the step.</param>
     /// <param name="xid">The xid of the packet.</param>
     /// <param name="token">The server's token for the client; empty for none.</param>
-    /// <param name="identity">The identity that the exchange has proven; empty if it goes on.</param>
+    /// <param name="identity">The identity that the exchange has proven; empty if it continues.</param>
     public static void Write(Arena into, int xid, ReadOnlySpan<byte> token, ReadOnlySpan<byte> identity) =>
         Write(into, xid, token, identity, default);
 

@@ -29,8 +29,8 @@ public readonly ref struct ClientOrigin
         Identities.Write(new(into), scheme, id);
 
     /// <summary>
-    /// Encodes the identity of an operator, who could as well read the server's files: the super user, who may change the members although
-    /// reconfig is disabled.
+    /// Encodes the identity of the local operator, who can read the server's files anyway. It is a superuser that may change the membership
+    /// even if reconfig is disabled.
     /// </summary>
     internal static void WriteOperator(Arena into) => WriteIdentity(into, Schemes.Super, Schemes.LocalOperator);
 

@@ -51,7 +51,7 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
 
     public WallTime Established { get; } = established;
 
-    /// <summary>The deadline that <see cref="Connections"/> sets for the first request, or for the next of a read-only client.</summary>
+    /// <summary>The deadline for the ConnectRequest, or for a read-only client's next request. Set by <see cref="Connections"/>.</summary>
     public Instant HandshakeDeadline { get; set; }
 
     public ConnectionState State { get; private set; }
@@ -86,7 +86,9 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
     /// <summary>Whether the ConnectRequest asked if pongs are confirmed; if so, the response says that they are.</summary>
     public bool AsksForConfirmedPongs { get; private set; }
 
-    /// <summary>The memory for requests and identities, in bytes. The arena of early frames is at least half full.</summary>
+    /// <summary>
+    /// The memory for requests and identities, in bytes. Early frames count twice, because their arena grows by doubling.
+    /// </summary>
     public long BufferBytes => Requests.BufferBytes + 2L * (_earlyFrames?.Length ?? 0) + Identities.Length;
 
     /// <summary>Records the ConnectRequest, with the timeout and the password to propose.</summary>
@@ -148,7 +150,7 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
         return frames;
     }
 
-    /// <summary>Records that the log names a limit for this connection. Returns false if the log has named the same limit last.</summary>
+    /// <summary>Records that an exceeded limit is being logged. Returns false if it is the limit last logged for this connection.</summary>
     public bool TryMarkLogged(ExceededLimit limit)
     {
         if (limit == _loggedLimit)

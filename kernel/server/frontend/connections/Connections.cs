@@ -6,8 +6,8 @@ namespace Quorate.Kernel.Frontend;
 internal sealed partial class Connections(Settings settings, Limits limits, WatchTable watches, ServerStatistics statistics, ITrace trace)
 {
     /// <summary>
-    /// The number of watches of closed connections that are removed per batch, so that the end of a connection with a million watches does
-    /// not delay the other connections.
+    /// The number of watches of closed connections that are removed per batch, so that closing a connection with a million watches does not
+    /// delay the other connections.
     /// </summary>
     private const int WatchesPerBatch = 1 << 14;
 
@@ -39,7 +39,9 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     /// <summary>The memory of connections and watches, in bytes.</summary>
     public long LastingBytes => (long)Count * limits.ConnectionBytes + watches.Bytes;
 
-    /// <summary>The limit of <see cref="BufferBytes"/>: what connections and watches leave, less an eighth for replies.</summary>
+    /// <summary>
+    /// The limit on <see cref="BufferBytes"/>: the client budget, minus connections, watches and an eighth that is reserved for replies.
+    /// </summary>
     private long BufferBytesMax => Math.Max(
         (limits.ClientBytes / 8 * 7 - LastingBytes - watches.FreeBytes) / HostBuffers.RequestWeight, limits.ClientBytes / 32);
 
@@ -55,7 +57,10 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     /// <summary>The memory of all delayed events, in bytes.</summary>
     public long DelayedEventBytes { get; private set; }
 
-    /// <summary>Whether another event may be delayed. One step can send all such events, so the limit of a transaction applies.</summary>
+    /// <summary>
+    /// Whether another event may be delayed. A single step may send all delayed events, so they share the per-transaction notification
+    /// limit.
+    /// </summary>
     public bool MayDelayEvent => DelayedEventBytes < limits.NotificationBytesPerTransaction;
 
     /// <summary>Finds a connection by id; null if it was refused or is closed.</summary>
@@ -143,7 +148,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     /// <summary>Logs a text about a connection.</summary>
     public void Log(Connection connection, string text) => trace.Log(LogSeverity.Information, connection.Id.Value, text);
 
-    /// <summary>Logs the limit that has refused a request, if any. A client that repeats the request causes no further line.</summary>
+    /// <summary>Logs the limit that a request exceeded, if any. Repeats on the same connection are not logged.</summary>
     public void LogLimit(Connection connection, ExceededLimit limit)
     {
         if (limit == default || !connection.TryMarkLogged(limit))
@@ -235,7 +240,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         DelayedEventBytes += frame.Length + DelayedEventOverhead;
     }
 
-    /// <summary>Appends frames to a connection's output, behind its delayed events. Every frame of a session passes here.</summary>
+    /// <summary>Appends frames to a connection's output, after its delayed events. Every frame of a session passes here.</summary>
     public void Reply(Connection connection, Slice frame, Effects effects, CachedBody body = default)
     {
         SendDelayedEvents(connection, effects);
@@ -246,7 +251,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         Work.Visit(frame.Length);
     }
 
-    /// <summary>Appends the frame written since the arena's end was at <paramref name="start"/> to a connection's output.</summary>
+    /// <summary>Appends the frame that starts at arena offset <paramref name="start"/> to a connection's output.</summary>
     public void Reply(Connection connection, int start, Effects effects) =>
         Reply(connection, new Slice(start, effects.Arena.Length - start), effects);
 
@@ -323,7 +328,9 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
                         + "and this client has the most (quorate.maxClientBytes)", effects);
     }
 
-    /// <summary>Names the address of a session again, because the log may have omitted or rotated away the first line.</summary>
+    /// <summary>
+    /// Logs the disconnect with the session's address, because the line from its connect may have been suppressed or rotated away.
+    /// </summary>
     private void LogEnd(Connection connection)
     {
         var hasClosedSession = connection.Statistics.LastOp == OpCode.CloseSession;

@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The access to consensus for the code that handles clients: it proposes commands and requests read indexes.</summary>
+/// <summary>The frontend's interface to consensus, for proposing commands and requesting read indexes.</summary>
 internal interface IProposer
 {
     /// <summary>Whether a proposal would be accepted now: there is a leader, and no limit is reached.</summary>

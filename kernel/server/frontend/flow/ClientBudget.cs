@@ -5,10 +5,12 @@ namespace Quorate.Kernel.Frontend;
 /// <summary>The use of <see cref="Limits.ClientBytes"/>, in bytes.</summary>
 /// <param name="Used">All memory of clients, with the buffers of the host.</param>
 /// <param name="Lasting">The memory of connections and watches. It moves to the other members if this member fails.</param>
-/// <param name="Limit">The value of <paramref name="Lasting"/> from which clients are refused. The rest is kept in reserve.</param>
+/// <param name="Limit">The value of <paramref name="Lasting"/> at which clients are rejected. The rest is kept in reserve.</param>
 internal readonly record struct ClientMemoryUsage(long Used, long Lasting, long Limit);
 
-/// <summary>The memory of a member's clients, and who gets the last of it (docs/design/flow.md#the-budget-of-clients).</summary>
+/// <summary>
+/// Tracks a member's client memory, and decides who has priority when it runs low (docs/design/flow.md#the-budget-of-clients).
+/// </summary>
 /// <remarks>
 /// Connections and watches stay for a long time, so they are admitted or refused here. Requests and replies are short-lived, and share the
 /// memory that connections and watches leave.
@@ -20,31 +22,35 @@ internal sealed partial class ClientBudget(
 
     private const int WatchesAtOnce = 1024;
 
-    /// <summary>A connection is closed for a client with many watches only if it has this many times as many watches.</summary>
+    /// <summary>A client with many watches can evict only a connection whose watches are this many times larger than its own.</summary>
     private const int DisplacementFactor = 8;
 
-    /// <summary>The purposes of memory, each with the 64ths of the budget up to which connections and watches may grow for it.</summary>
+    /// <summary>
+    /// Allocation priorities. Each value is the share of the budget, in 64ths, that connections and watches may fill at that priority.
+    /// </summary>
     private enum Claim
     {
-        /// <summary>The watches of a session that was closed for them. It must leave room, or the next client closes it again.</summary>
+        /// <summary>
+        /// A returning session that was disconnected for its watches. It must leave headroom, or the next client would evict it again.
+        /// </summary>
         ClosedSession = 48,
         MoreWatches = 50,
         RestoredWatches = 52,
         NewSession = 53,
         FewWatches = 54,
-        /// <summary>What keeps a client working: a reconnect with few watches, and a watch in place of one that has fired.</summary>
+        /// <summary>Keeps an existing client working: a reconnect with few watches, or a watch that replaces one that has fired.</summary>
         Continuation = 55,
         /// <summary>Connections that have not asked for a session yet, and the free slots of watches.</summary>
         Overhead = 56,
     }
 
-    // The sessions that were closed for their watches, with the room that each needs to be admitted again.
+    // The sessions that were disconnected for their watches, with the free memory that each needs for readmission.
     private readonly Dictionary<SessionId, long> _closed = [];
     private readonly Queue<(SessionId Session, Instant Until)> _closedInOrder = new();
     private long _mostWatchBytes = long.MaxValue;   // of any connection in this batch; saves a search for each refusal
     private long _answeredBytes;                    // in this batch; the host has not reported them yet
 
-    /// <summary>What the host has last reported.</summary>
+    /// <summary>The buffer sizes that the host last reported.</summary>
     public HostBuffers Host { get; set; }
 
     public ClientMemoryUsage Usage => new(ServerBytes + Host.Total, connections.LastingBytes, LimitFor(Claim.MoreWatches));
@@ -52,22 +58,22 @@ internal sealed partial class ClientBudget(
     /// <summary>The bytes that the server leaves for the buffers of the host.</summary>
     public long HostRoom => limits.ClientBytes - ServerBytes;
 
-    /// <summary>The bytes that nothing uses.</summary>
+    /// <summary>The unused part of the budget, in bytes.</summary>
     public long Free => HostRoom - Host.Total - _answeredBytes;
 
     /// <summary>The bytes of the replies that clients may not have read.</summary>
     public long UnreadBytes => Host.Replies + _answeredBytes;
 
-    /// <summary>The number of connections that the host may have, with those that the server does not know yet.</summary>
+    /// <summary>The connection limit for the host, including connections that it has not passed to the server yet.</summary>
     public long ConnectionsMax =>
         connections.Count + (LimitFor(Claim.Overhead) - connections.LastingBytes) / Math.Max(1, limits.ConnectionBytes);
 
-    /// <summary>Whether free slots of watches take memory that requests and replies could miss.</summary>
+    /// <summary>Whether the watch table's free slots take enough memory to be worth releasing for requests and replies.</summary>
     public bool HasSlotsToRelease => watches.CanShrink && watches.FreeBytes > limits.ClientBytes / 64;
 
     public ExceededLimit Limit => new(Key, limits.ClientBytes);
 
-    /// <summary>The bytes of watches up to which a connection has few. They are enough for locks, elections and a small cache.</summary>
+    /// <summary>The size up to which a connection counts as having few watches: enough for locks, elections and a small cache.</summary>
     private long FewWatchesBytes => Math.Min(32 << 10, limits.ClientBytes / 128);
 
     private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.DelayedEventBytes + cache.RetainedBytes
@@ -83,10 +89,13 @@ internal sealed partial class ClientBudget(
         ForgetClosedSessions();
     }
 
-    /// <summary>Counts the reply to a read, until the host reports what is left of it.</summary>
+    /// <summary>Counts a read's reply against the budget until the host reports how much of it is still buffered.</summary>
     public void Answered(int bytes) => _answeredBytes += bytes;
 
-    /// <summary>Makes room for the session that a connection asks for. If there is none, closes the connection and returns false.</summary>
+    /// <summary>
+    /// Admits a connection's session, evicting other connections if necessary. If memory is still short, closes the connection and returns
+    /// false.
+    /// </summary>
     public bool TryAdmitSession(Connection connection, Effects effects)
     {
         ForgetClosedSessions();
@@ -101,7 +110,7 @@ internal sealed partial class ClientBudget(
         return false;
     }
 
-    /// <summary>Makes room for the watch of a request, which can close other connections. Returns false if there is none.</summary>
+    /// <summary>Admits a request's watch, evicting other connections if necessary. Returns false if memory is still short.</summary>
     public bool TryAdmitWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
     {
         var bytes = watches.BytesOf(connection.Slot) + WatchTable.BytesFor(path.Length);
@@ -114,8 +123,8 @@ internal sealed partial class ClientBudget(
         return false;
     }
 
-    /// <summary>Makes room for a watch of a setWatches. If there is none, closes the connection and returns false.</summary>
-    /// <remarks>Clients ignore an error of that request, and would wait for events that never come.</remarks>
+    /// <summary>Admits a watch from a setWatches. If memory is short, closes the connection and returns false.</summary>
+    /// <remarks>An error reply is not enough: clients ignore setWatches errors, and would wait for events that never come.</remarks>
     public bool TryAdmitRestoredWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
     {
         var bytes = watches.BytesOf(connection.Slot) + WatchTable.BytesFor(path.Length);
@@ -125,7 +134,7 @@ internal sealed partial class ClientBudget(
         if (TryMakeRoomForWatch(connection, path, claim, effects))
             return true;
         var added = Math.Min(bytes, connection.Watches.AddedBytes + WatchTable.BytesFor(path.Length));
-        RememberClosed(connection.Session, needed: added + added / 4);   // with the rounding of the blocks for paths
+        RememberClosed(connection.Session, needed: added + added / 4);   // allows for the rounding of path blocks
         connections.Refuse(connection, $"there is not enough client memory for its watches ({Key})", effects);
         return false;
     }
@@ -148,7 +157,7 @@ internal sealed partial class ClientBudget(
             if (connections.RemoveUnusedWatches(WatchesAtOnce) > 0)
                 continue;
             if (_closed.ContainsKey(asking.Session))
-                return false;   // otherwise sessions would close each other for ever
+                return false;   // otherwise sessions would evict each other forever
             if (FindLargestWatcher(above: DisplacesAbove(asking, bytes)) is not { } largest)
                 return false;
             RememberClosed(largest.Session, needed: 0);
@@ -159,17 +168,18 @@ internal sealed partial class ClientBudget(
         return true;
     }
 
-    /// <summary>Returns the bytes of watches above which another connection is closed to make room for the asking connection.</summary>
+    /// <summary>Returns the watch memory above which another connection may be evicted in favor of the asking one.</summary>
     private long DisplacesAbove(Connection asking, long bytes)
     {
-        // A client gets its session before it logs in. It may be a stranger, so it may displace a leak of watches, but no ordinary cache.
+        // A client gets its session before it logs in, so it may be an attacker. It may evict a client that is leaking watches, but not one
+        // with an ordinary cache.
         if (!authentication.HasLoggedIn(asking))
             return limits.ClientBytes / 64;
         var wanted = watches.BytesOf(asking.Slot) + bytes;
         return wanted <= FewWatchesBytes ? FewWatchesBytes : DisplacementFactor * wanted;
     }
 
-    /// <summary>Finds the connection with the most watches; null if none has more than so many bytes of them.</summary>
+    /// <summary>Finds the connection with the most watch memory; null if none exceeds <paramref name="above"/> bytes.</summary>
     private Connection? FindLargestWatcher(long above)
     {
         if (_mostWatchBytes <= above)

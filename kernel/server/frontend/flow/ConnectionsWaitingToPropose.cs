@@ -14,7 +14,7 @@ internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Th
     /// <summary>Whether a connection can take the next turn. Bulk writers cannot while the write window is full.</summary>
     public bool HasNext => _light.Count > 0 || HasAdmittedBulk;
 
-    /// <summary>Whether a connection may propose at once: none waits, and consensus accepts proposals.</summary>
+    /// <summary>Whether a connection may propose immediately: none waits, and consensus accepts proposals.</summary>
     public bool MayProposeAtOnce => !HasNext && proposer.MayPropose;
 
     /// <summary>Whether bulk writers wait.</summary>
@@ -22,7 +22,7 @@ internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Th
 
     private bool HasAdmittedBulk => HasBulk && window.HasRoom;
 
-    /// <summary>Returns whether a connection may propose a write at once. A bulk writer also needs room in the window.</summary>
+    /// <summary>Returns whether a connection may propose a write immediately. A bulk writer also needs space in the write window.</summary>
     public bool MayWriteAtOnce(Connection connection) => (window.HasRoom || window.IsLight(connection)) && MayProposeAtOnce;
 
     /// <summary>Queues a connection.</summary>
@@ -32,13 +32,16 @@ internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Th
             return;
         var queue = window.IsLight(connection) ? _light : _bulk;
         while (queue.Count > 0 && (queue[0].Connection.IsGone || !queue[0].Connection.ProposalWait.IsWaiting))
-            queue.Dequeue();   // without a leader, nothing else removes connections that wait no longer
+            queue.Dequeue();   // without a leader, nothing else removes connections that have stopped waiting
         connection.ProposalWait.Begin();
         queue.Enqueue((connection, ++_arrivals));
         ThrottleIfNecessary(connection, effects);
     }
 
-    /// <summary>Stops reading from a waiting connection until it has proposed. A light session is still read, for its pings.</summary>
+    /// <summary>
+    /// Stops reading from a waiting connection until it has proposed. An established connection that is not a bulk writer is still read, so
+    /// that its pings get through.
+    /// </summary>
     public void ThrottleIfNecessary(Connection connection, Effects effects)
     {
         if (connection.State != ConnectionState.Established || !window.IsLight(connection))

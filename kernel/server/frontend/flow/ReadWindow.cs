@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Frontend;
 /// <remarks>
 /// A request of a few bytes can have a reply of a megabyte, thousands of such reads can wait behind a write, and a client need not read its
 /// replies. So a read is served only after it is admitted. The window doubles while replies are small, and shrinks to one read after large
-/// replies. No read is admitted while the connection has used its read bytes of the batch, or while its client does not read.
+/// replies. No read is admitted while the connection has exhausted its read quota for the batch, or while its client does not read.
 /// <para>
 /// An admitted read is always answered if a write behind it has been proposed, since the entries of all clients wait for a read that
 /// precedes a committed entry (docs/design.md#reads-before-later-writes).
@@ -12,7 +12,7 @@ namespace Quorate.Kernel.Frontend;
 /// </remarks>
 internal sealed partial class ReadWindow(Limits limits)
 {
-    /// <summary>The bytes touched that count as a byte of an answer.</summary>
+    /// <summary>The amount of work, in bytes touched, that is charged like one reply byte.</summary>
     public const int WorkPerByte = 8;
 
     private readonly Ring<Connection> _exhausted = new(int.MaxValue);
@@ -27,7 +27,7 @@ internal sealed partial class ReadWindow(Limits limits)
         connection.Requests.AdmittedReads < connection.ReadWindow.Size
         && !connection.ReadWindow.IsExhausted && !connection.Traffic.IsStalled && !connection.MemoryWait.IsWaiting;
 
-    /// <summary>Counts an answer by its bytes, or by its work if that is more than such an answer usually takes.</summary>
+    /// <summary>Charges a reply to the connection's read quota, by its size or by the work to produce it, whichever is greater.</summary>
     public void Answered(Connection connection, int bytes, long work)
     {
         ref var window = ref connection.ReadWindow;
@@ -46,8 +46,8 @@ internal sealed partial class ReadWindow(Limits limits)
     }
 
     /// <summary>
-    /// Counts a confirmed sync that is to be answered at once. Returns false if such syncs would exceed the read bytes of one connection
-    /// in this batch: a single step can release all waiting syncs, and each reply repeats a path of any length.
+    /// Counts a confirmed sync that is to be answered immediately. Returns false if such syncs would exceed one connection's read quota in
+    /// this batch: a single step can release all waiting syncs, and each reply repeats a path of any length.
     /// </summary>
     public bool TryChargeSync(int bytes)
     {
@@ -63,7 +63,7 @@ internal sealed partial class ReadWindow(Limits limits)
         _syncBytes = 0;
     }
 
-    /// <summary>Takes a connection that had used its read bytes of an earlier batch.</summary>
+    /// <summary>Takes a connection that exhausted its read quota in an earlier batch.</summary>
     public bool TryTake(out Connection connection)
     {
         connection = null!;

@@ -3,20 +3,23 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The encoded bodies of large replies: each version of a list of children or of data once (docs/design/flow.md#large-replies). It knows
-/// nothing of permissions, so the caller checks them first.
+/// Caches the bodies of large replies, so that each version of a child list or of znode data is encoded only once
+/// (docs/design/flow.md#large-replies). It knows nothing of permissions, so the caller checks them first.
 /// </summary>
 internal sealed class ReplyCache(Tree tree, Limits limits)
 {
-    /// <summary>Copying is so much faster than a walk through the children that data must be this much larger to be worth it.</summary>
+    /// <summary>
+    /// Data must be this many times larger than a child list to be worth caching, because copying it is much faster than walking the
+    /// children.
+    /// </summary>
     private const int DataFactor = 16;
 
     private const int BytesMax = 16 << 20;
 
-    /// <summary>The size up to which the cache stays however little memory is free.</summary>
+    /// <summary>The cache may keep this many bytes even when memory is low.</summary>
     private const int BytesMin = 2 << 20;
 
-    private readonly Dictionary<int, (Zxid Version, Slice Place)> _bodies = [];   // by slot, which is inverted for a list
+    private readonly Dictionary<int, (Zxid Version, Slice Place)> _bodies = [];   // keyed by slot for data, by ~slot for children
     private Arena _arena = NewArena(limits);
 
     /// <summary>The memory of the cache, in bytes.</summary>
@@ -39,8 +42,8 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
         return End(body);
     }
 
-    /// <summary>Returns the cached data. Short data are written to <paramref name="reply"/> instead.</summary>
-    /// <remarks>The data of system znodes are never cached: the server changes them without a new mzxid.</remarks>
+    /// <summary>Returns the cached data. Short data is written to <paramref name="reply"/> instead.</summary>
+    /// <remarks>The data of system znodes is never cached: the server changes it without a new mzxid.</remarks>
     public CachedBody Data(int slot, JuteWriter reply)
     {
         var data = tree.DataOf(slot, out var isNull);
@@ -54,7 +57,7 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     }
 
     /// <summary>Empties the cache if it is over its limit. Call this only while no effect refers to it.</summary>
-    /// <param name="free">The bytes of the budget for clients that nothing uses. The cache gives its array back if that is larger.</param>
+    /// <param name="free">The unused part of the client budget. The cache releases its array if the array is larger.</param>
     public void Trim(long free)
     {
         if (_arena.Capacity > Math.Clamp(free, BytesMin, 2 * BytesMax))
@@ -70,7 +73,7 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
 
     private static Arena NewArena(Limits limits) => new(initial: 0, kept: 2 * Math.Min(limits.ListBytes, BytesMax));
 
-    /// <summary>Makes room for a whole body at once, since doubling would take up to three times the size of a long list.</summary>
+    /// <summary>Reserves the whole body up front, because growth by doubling could need three times the size of a long list.</summary>
     private Slice Begin(int length)
     {
         var start = _arena.Reserve(CachedBody.HeadBytes + length + CachedBody.TailBytes).Offset + CachedBody.HeadBytes;
@@ -79,7 +82,10 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     }
 
     /// <summary>Finds a version, or returns false and the place at the end of the arena to which the caller must write it.</summary>
-    /// <remarks>The length counts too: a delete keeps a pzxid that is ahead, as an imported one can be.</remarks>
+    /// <remarks>
+    /// The length is compared too, because a delete does not change a pzxid that is already higher than its own zxid, which can happen
+    /// after an import.
+    /// </remarks>
     private bool FindOrBegin(int key, Zxid version, int length, out CachedBody body)
     {
         var isCached = _bodies.TryGetValue(key, out var found) && found.Version == version && found.Place.Length == length;

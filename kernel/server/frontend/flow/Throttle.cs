@@ -6,12 +6,12 @@ namespace Quorate.Kernel.Frontend;
 /// </summary>
 /// <remarks>
 /// Pings of a connection that is not being read stay in its stream, so the server touches the session itself
-/// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. The session of a dead client must still
-/// expire, so the touches end after the longest session timeout, or sooner if the client takes none of its replies.
+/// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. The session of a dead client must still expire,
+/// so the touches end after the longest session timeout, or sooner if the client reads none of its replies.
 /// </remarks>
 internal sealed partial class Throttle(Settings settings, Limits limits, Connections connections, Touches touches)
 {
-    /// <summary>The number of its own timeouts for which a session is touched although its client takes none of its replies.</summary>
+    /// <summary>For how many session timeouts a throttled session is kept alive while its client reads no replies.</summary>
     private const int UnreadTimeoutsMax = 3;
 
     private readonly List<Connection> _throttled = [];

@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Frontend;
 /// <param name="members">The number of members that share the log.</param>
 internal sealed partial class WriteWindow(long floor, int members)
 {
-    /// <summary>The bytes of data that take about as long as an entry without any.</summary>
+    /// <summary>The fixed overhead of an entry, expressed as the number of data bytes that take as long to process.</summary>
     private const int EntryCost = 256;
 
     private const int InitialFloors = 16, LightPerFloor = 8, GainMax = 4;
@@ -19,10 +19,10 @@ internal sealed partial class WriteWindow(long floor, int members)
     /// <summary>A proposal whose latency is being measured.</summary>
     /// <param name="Connection">The connection that waits for it.</param>
     /// <param name="Sequence">The sequence number of a write; 0 for a handshake.</param>
-    /// <param name="Cost">What it takes of the window; 0 if it passes the window.</param>
+    /// <param name="Cost">Its share of the window; 0 if it bypasses the window.</param>
     /// <param name="At">When it was proposed.</param>
-    /// <param name="InFlight">How much of the window was taken then, with this proposal.</param>
-    /// <param name="Applied">The cost of all applied entries then.</param>
+    /// <param name="InFlight">The window usage at that time, including this proposal.</param>
+    /// <param name="Applied">The total cost of the entries applied by that time.</param>
     private readonly record struct Proposal(Connection Connection, ulong Sequence, int Cost, Instant At, long InFlight, long Applied)
     {
         public bool IsApplied => Connection.State != ConnectionState.Connecting && Connection.Requests.AppliedSequence >= Sequence;
@@ -32,7 +32,7 @@ internal sealed partial class WriteWindow(long floor, int members)
     private readonly long _floor = floor;
     private long _size = InitialFloors * floor;
     private long _inFlight, _applied;
-    private long _lateLoad;   // the largest load since a proposal last was in time
+    private long _lateLoad;   // the largest load since a proposal last met the latency target
     private TimeSpan _baseLatency = TimeSpan.MaxValue;   // without a queue: the round trips, and a flush
 
     /// <summary>Whether a bulk writer may propose a write, of any size.</summary>
@@ -41,7 +41,7 @@ internal sealed partial class WriteWindow(long floor, int members)
     /// <summary>The latency to aim for. Even without a queue, a write may wait for the group commit before its own.</summary>
     private TimeSpan Target => _baseLatency + _baseLatency + QueueDelay;
 
-    /// <summary>Returns whether a connection has so little unanswered that its proposals pass the window.</summary>
+    /// <summary>Returns whether a connection has so few requests outstanding that its proposals bypass the window.</summary>
     public bool IsLight(Connection connection) =>
         connection.State == ConnectionState.Connecting
         || (long)connection.Requests.Count * EntryCost + connection.Traffic.UnansweredBytes <= _floor / LightPerFloor;
@@ -57,7 +57,7 @@ internal sealed partial class WriteWindow(long floor, int members)
     /// <summary>Counts an applied entry of any member, with the length of its body in bytes.</summary>
     public void Applied(int length) => _applied += length + EntryCost;
 
-    /// <summary>Frees the room of the proposals that are applied or whose connections are gone, and adjusts the size.</summary>
+    /// <summary>Frees the window space of the proposals that are applied or whose connections are gone, and adjusts the size.</summary>
     public void Advance(Instant now)
     {
         while (_proposals.Count > 0 && (_proposals[0].Connection.IsGone || _proposals[0].IsApplied))
@@ -88,8 +88,8 @@ internal sealed partial class WriteWindow(long floor, int members)
     }
 
     /// <summary>
-    /// Lowers the base at once, and raises it only if no queue explains the latency. A base that followed the queue would let it grow
-    /// without end.
+    /// Lowers the base latency immediately, but raises it only if queueing cannot explain the measurement. Otherwise queueing would raise
+    /// the target, and the queue would grow without bound.
     /// </summary>
     private void UpdateBaseLatency(TimeSpan latency, long load)
     {
@@ -100,7 +100,10 @@ internal sealed partial class WriteWindow(long floor, int members)
             _baseLatency = latency;
     }
 
-    /// <summary>Returns the factor of growth. It is at least 2 without a queue, or a slow disk would need many flushes to fill.</summary>
+    /// <summary>
+    /// Returns the window's growth factor. Without queueing it is at least 2; otherwise the window would take many flushes to open on a
+    /// slow disk.
+    /// </summary>
     private double Gain(TimeSpan latency)
     {
         if (latency.Ticks * GainMax <= Target.Ticks)

@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The order of requests on a connection. Each request enters the connection's queue, and replies leave in that order.</summary>
 /// <remarks>
-/// A write is proposed at once and answered when it is applied. A read is ready when it is admitted (<see cref="ReadWindow"/>) and every
-/// earlier request is answered or is itself a ready read. Requests behind a read that is not admitted are not proposed.
+/// A write is proposed immediately and answered when it is applied. A read is ready when it is admitted (<see cref="ReadWindow"/>) and
+/// every earlier request is answered or is itself a ready read. Requests behind a read that is not admitted are not proposed.
 /// <para>
 /// Two rules prevent a read from seeing later writes, and a reply from showing an older zxid than the last one. An entry of a session is
 /// not applied while an earlier read is ready and unanswered (docs/design.md#reads-before-later-writes). A write behind an unanswered sync
@@ -25,7 +25,9 @@ internal sealed partial class Pipeline(
     FrontContext context, Connections connections, Touches touches, Throttle throttle, ConnectionsWaitingToPropose waiting, Reads reads,
     WatchRequests watchRequests, WriteWindow writeWindow, ClientBudget budget)
 {
-    /// <summary>The bytes of <see cref="_records"/>. Further records stay with their connections, whose buffers have a limit.</summary>
+    /// <summary>
+    /// The size limit of <see cref="_records"/>. Further records go into their connection's own buffer, which is limited too.
+    /// </summary>
     private const int RecordBytesMax = 1 << 20;
 
     private const int PingXid = -2;
@@ -33,9 +35,9 @@ internal sealed partial class Pipeline(
     private readonly ReadWindow _readWindow = new(context.Limits);
     private readonly ReadsWaitingForMemory _waitingReads = new(context.Limits, budget, connections);
     private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
-    private readonly ByteQueue _records = new(4 << 20);             // of the reads that were ready at once, in the same order
+    private readonly ByteQueue _records = new(4 << 20);             // records of the reads that were ready on arrival, in the same order
 
-    /// <summary>The reconfig that is applied, while its change of membership is not complete.</summary>
+    /// <summary>An applied reconfig whose reply waits for the membership change to complete.</summary>
     private (Connection Connection, ulong Sequence, byte[] Reply)? _reconfigured;
 
     /// <summary>The number of reads that are ready to be answered.</summary>
@@ -185,7 +187,7 @@ internal sealed partial class Pipeline(
         return (bytes, work);
     }
 
-    /// <summary>Begins a batch: connections that had used their read bytes of the last batch continue.</summary>
+    /// <summary>Begins a batch, and resumes the reads that waited for memory or for a new read quota.</summary>
     public void BeginReadBatch(Effects effects)
     {
         _readWindow.BeginBatch();
@@ -202,7 +204,7 @@ internal sealed partial class Pipeline(
 
     /// <summary>Proposes the writes and admits the reads of a connection, as far as the limits allow.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="effects">Receives what follows.</param>
+    /// <param name="effects">Receives the effects.</param>
     /// <param name="hasTurn">Whether the connection is the next in the fair queue, and may make one proposal although others wait.</param>
     public void Propose(Connection connection, Effects effects, bool hasTurn = false)
     {
@@ -276,7 +278,7 @@ internal sealed partial class Pipeline(
         _ready.Enqueue(connection);
     }
 
-    /// <summary>Takes back the admission of a connection's reads if the first must wait for memory, and no write depends on them.</summary>
+    /// <summary>Puts a connection's admitted reads back to waiting if the first one lacks memory and no write depends on them.</summary>
     private bool TryPostpone(Connection connection, ref long work, Effects effects)
     {
         if (connection.Requests.Proposed > connection.Requests.Ready || connection.ProposalWait.IsWaiting)
@@ -293,7 +295,10 @@ internal sealed partial class Pipeline(
         return true;
     }
 
-    /// <summary>Gives a connection all its records, in their order. The shared queue drops them as others are answered.</summary>
+    /// <summary>
+    /// Moves a connection's records from the shared buffer to its own, in order. The shared buffer would discard them as later reads are
+    /// answered.
+    /// </summary>
     private void TakeRecordsOutOfBatch(Connection connection)
     {
         var isAnyInBatch = false;
@@ -312,7 +317,7 @@ internal sealed partial class Pipeline(
         connection.Requests.ReplaceRecords(records);
     }
 
-    /// <summary>Returns whether nothing that the client sent before a new request holds it back.</summary>
+    /// <summary>Returns whether a new request can proceed without being blocked by an earlier request or ping.</summary>
     private static bool IsNext(Connection connection, in Request request, int earlier) =>
         connection.Requests.Proposed == earlier && !connection.Requests.IsChangingMembers && !connection.Requests.AwaitsPong(request);
 
@@ -440,7 +445,9 @@ internal sealed partial class Pipeline(
         return (frame.Length + body.Length, reads.Work - work);
     }
 
-    /// <summary>Fails a read whose watch has no room. A client registers no watch after an error.</summary>
+    /// <summary>
+    /// Fails a read because there is no memory for its watch. On this error, the client does not register the watch either.
+    /// </summary>
     private void RefuseWatch(Connection connection, int xid, Effects effects)
     {
         var start = effects.Arena.Length;
@@ -455,7 +462,7 @@ internal sealed partial class Pipeline(
         connection.Requests.ReadAnswered();
         Answered(connection, context.Machine.Zxid, effects);
         if (connection.IsReadOnly)
-            connections.Renew(connection);   // its next request may wait unread for this answer
+            connections.Renew(connection);   // its next request may have stayed unread while this one was pending
         if (isUnknown)
             connections.Refuse(connection, $"unknown request type {(int)request.Op}", effects);
         else if (connection.IsReadOnly && request.Op == OpCode.CloseSession)

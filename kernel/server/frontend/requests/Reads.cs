@@ -129,7 +129,7 @@ internal sealed class Reads(
         var error = FindPermitted(connection, request.Path, malformed: false, Permissions.Read, out var slot);
         if (error == ErrorCode.NoAuth)
             return error;
-        watchToSet = request.Watch ? WatchKinds.Data : WatchKinds.None;   // also if there is no such znode
+        watchToSet = request.Watch ? WatchKinds.Data : WatchKinds.None;   // even if there is no such znode
         if (error == ErrorCode.Ok)
             machine.Tree.StatOf(slot).Write(writer);
         return error;
@@ -159,7 +159,9 @@ internal sealed class Reads(
         return ErrorCode.Ok;
     }
 
-    /// <summary>Whether a request asks for only the first children, and there are more. So any directory can be emptied.</summary>
+    /// <summary>
+    /// Whether to truncate the child list at the client's request. This lets a client delete a directory that is too large to list in full.
+    /// </summary>
     private bool IsCutShort(int slot, ReadRequest request, ReadOnlySpan<byte> afterRecord) =>
         afterRecord.SequenceEqual(ReadRequest.FirstChildren) && !request.Watch && HasListAbove(slot, FirstChildrenBytes);
 
@@ -229,8 +231,8 @@ internal sealed class Reads(
     }
 
     /// <summary>
-    /// Counts the ephemerals with a prefix; returns false if their list exceeds the limit. Long comparisons with other paths count
-    /// towards the limit too, since neither request nor reply pays for them.
+    /// Counts the ephemerals with a prefix; returns false if their list exceeds the limit. Long comparisons with other paths count towards
+    /// the limit too, because neither the request size nor the reply size bounds that work.
     /// </summary>
     private bool TryCountEphemerals(SessionId session, ReadOnlySpan<byte> prefix, out int count)
     {
@@ -348,7 +350,7 @@ internal sealed class Reads(
     private bool MayDo(Connection connection, int slot, Permissions any) =>
         _access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), any, connection.Identities, settings.SkipAcl);
 
-    /// <summary>Whether the names of the children exceed a limit. No child is visited, since the error would not pay for it.</summary>
+    /// <summary>Whether the child list exceeds a size. It takes constant time, so that a rejected request cannot cause much work.</summary>
     private bool HasListAbove(int slot, long bytes) => machine.Tree.ChildCountOf(slot) > 0 && machine.Tree.ListBytesOf(slot) > bytes;
 
     /// <summary>Writes an ACL for a client that may read but not administer the znode: the hashes of digest entries are hidden.</summary>

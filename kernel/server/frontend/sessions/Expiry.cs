@@ -20,12 +20,14 @@ internal sealed partial class Expiry
         public Instant Touched;
         /// <summary>The longest timeout that the client may assume.</summary>
         public int TimeoutMilliseconds;
-        /// <summary>The timeout granted to the newest attachment. It applies alone once the client is known to have received it.</summary>
+        /// <summary>
+        /// The timeout granted to the newest attachment. It replaces a longer one once the client is known to have received it.
+        /// </summary>
         public int GrantedMilliseconds;
         public bool IsClosing;
         /// <summary>The log says that the session is silent. When it no longer is, the log must say so too.</summary>
         public bool IsLogged;
-        /// <summary>How many times the expiry was postponed during the silence that is in the log, also by earlier leaders.</summary>
+        /// <summary>How many times the expiry was postponed during the silence that is in the log, including by earlier leaders.</summary>
         public byte Postponements;
         /// <summary>The end of the last postponement. A postponement by an earlier leader has ended with its leadership.</summary>
         public Instant PostponedUntil;
@@ -47,11 +49,11 @@ internal sealed partial class Expiry
     public const int PostponementsMax = 3;
 
     /// <summary>
-    /// The minimum time that a host runs after a pause before sessions can expire: touches that other members report take two round trips.
+    /// The minimum time that a host runs after a pause before sessions can expire: touches reported by other members take two round trips.
     /// </summary>
     public static readonly TimeSpan DrainTimeMin = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The maximum of this time, however long the pause was.</summary>
+    /// <summary>The upper bound on the drain time, however long the pause was.</summary>
     public static readonly TimeSpan DrainTimeMax = TimeSpan.FromSeconds(1);
 
     private readonly Deadlines _deadlines = new();
@@ -70,6 +72,11 @@ internal sealed partial class Expiry
     /// Starts when this leader has applied its no-op entry. Touches known to earlier leaders are unknown here, so every timer starts anew,
     /// less the silence that is in the log (docs/design.md#silence-in-the-log).
     /// </summary>
+    /// <remarks>
+    /// Timers from this member's previous term as leader must be discarded. They lack the touches that other leaders have confirmed since,
+    /// so they would expire live sessions (planted bug <c>OldTimersKept</c>). But if the logged silence were ignored too, frequent leader
+    /// changes would let a dead client keep its locks forever (<c>SilenceForgotten</c>).
+    /// </remarks>
     public void Begin(Sessions sessions, ClockReading now)
     {
         ForgetAll();
@@ -124,7 +131,7 @@ internal sealed partial class Expiry
     /// </summary>
     public void PostponeUntil(Instant end) => _clientsWaitUntil = end;
 
-    /// <summary>Whether the expiry of a session has been postponed during its present silence.</summary>
+    /// <summary>Whether the expiry of a session has been postponed during its current silence.</summary>
     public bool IsPostponed(int row) => _timers[row].Postponements > 0;
 
     /// <summary>Records the index of the entry that ends a session's silence.</summary>
@@ -136,7 +143,21 @@ internal sealed partial class Expiry
     /// <summary>Records the last applied entry, before sessions are checked.</summary>
     public void AppliedThrough(LogIndex entry) => _applied = entry;
 
-    /// <summary>Returns whether a later leader might find a session silent: the end of its silence is missing, or not applied.</summary>
+    /// <summary>
+    /// Returns whether a later leader might still see a session as silent, because the entry that ends its silence has not been appended,
+    /// or not applied yet.
+    /// </summary>
+    /// <remarks>
+    /// While this is true, no pong or sync may be confirmed to the session. Appending the entry is not enough, because a leader change can
+    /// discard it (planted bug <c>PongBeforeSilenceEnds</c>):
+    /// <list type="number">
+    /// <item>The log records 5 s of silence for a session with a 10 s timeout.</item>
+    /// <item>The client pings. The leader appends the entry that ends the silence, and sends the pong before the entry is committed. The
+    /// client now relies on another 10 s.</item>
+    /// <item>The leader crashes, and its successor lacks the entry. It subtracts the logged silence and expires the session after 5 s,
+    /// while the client still acts as a lock holder.</item>
+    /// </list>
+    /// </remarks>
     public bool MaySeemSilent(int row, LogIndex applied) =>
         (uint)row < (uint)_timers.Length && (_timers[row].IsLogged || _timers[row].SilenceEnd > applied);
 
@@ -153,9 +174,9 @@ internal sealed partial class Expiry
     }
 
     /// <summary>
-    /// Applies the timeout of a new attachment, and touches the session if it is not closing. A longer timeout applies at once. A shorter
-    /// one applies from <see cref="TryApplyGrantedTimeout"/>, because until then the client may not know it and may rely on the longer one
-    /// (docs/design/sessions.md#shorter-timeouts).
+    /// Applies the timeout of a new attachment, and touches the session if it is not closing. A longer timeout applies immediately. A
+    /// shorter one applies from <see cref="TryApplyGrantedTimeout"/>, because until then the client may not know it and may rely on the
+    /// longer one (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public void Attached(int row, SessionId id, int oldTimeoutMilliseconds, int newTimeoutMilliseconds, ClockReading now)
     {
@@ -184,7 +205,7 @@ internal sealed partial class Expiry
     {
         ref var timer = ref _timers[row];
         timer.IsClosing = true;
-        // No touch that waits in a late host could save the session, so it is due before all such touches.
+        // Queued touches cannot save this session, so backdate its expiry to the read horizon instead of waiting for them.
         var clock = Instant.Earlier(_horizon.Advance(now.Instant), _delivered);
         timer.Touched = clock + -timer.Timeout;
         _deadlines.Set(row, timer.ExpiresAt);
@@ -208,7 +229,7 @@ internal sealed partial class Expiry
     /// <summary>Returns how long a host must run after a pause to read what has arrived meanwhile.</summary>
     public static TimeSpan DrainTimeAfter(TimeSpan lateness) => new(Math.Clamp(lateness.Ticks, DrainTimeMin.Ticks, DrainTimeMax.Ticks));
 
-    /// <summary>Records a pause of the host. Its inbox may be as late, and is processed before sessions can expire.</summary>
+    /// <summary>Records a host pause. Input that queued up during the pause is processed before sessions can expire.</summary>
     /// <param name="lateness">The length of the pause.</param>
     /// <param name="ranAt">The last time at which the host is known to have run.</param>
     /// <param name="now">The current time.</param>
@@ -218,7 +239,7 @@ internal sealed partial class Expiry
         _horizon.Late(lateness, drainTime, ranAt, now.Instant);
     }
 
-    /// <summary>Records what still waits in the host after the inputs of a batch.</summary>
+    /// <summary>Records whether inputs are still queued in the host after a batch.</summary>
     public void InputsDelivered(QueuedInputs queued, ClockReading now)
     {
         if (queued == QueuedInputs.SamePass)

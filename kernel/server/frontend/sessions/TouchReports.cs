@@ -15,16 +15,16 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// (docs/design.md#confirmed-pongs).
 /// </summary>
 /// <remarks>
-/// Several reports can be outstanding. Each has a number that no other start of this member uses. Only a response to the oldest one counts,
-/// since the round of a report also covers the touches of all reports before it (docs/design/sessions.md#numbered-touch-reports). A report
-/// without a response is repeated. This is safe, because a late touch only lengthens a session's life.
+/// Several reports can be outstanding. Each has a number that no other incarnation of this member uses. Only a response to the oldest one
+/// counts, since the round of a report also covers the touches of all reports before it (docs/design/sessions.md#numbered-touch-reports). A
+/// report without a response is repeated. This is safe, because a late touch only lengthens a session's life.
 /// <para>
 /// The format of a report, little-endian: number (8 bytes), count (4), then for each touch the session (8), the attachment (4), and 1 if it
 /// is the first (1). The format of a response: number (8), the index that must be applied first (8), the count of refused sessions (4),
 /// their ids (8 each), and up to its end the ids of the sessions whose touches do not count yet (8 each).
 /// </para>
 /// </remarks>
-/// <param name="incarnation">This start of the member.</param>
+/// <param name="incarnation">This member's current incarnation.</param>
 /// <param name="isReplaced">
 /// Whether a connection's session has a newer connection to this member. Such a connection is not reported: the leader would refuse its
 /// attachment, and the refusal names only the session.
@@ -36,7 +36,7 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
     private readonly List<Connection> _heard = [];
     private readonly List<Connection> _underWay = [];   // of all outstanding reports, in order
     private readonly Ring<(ulong Number, ulong Round, int Count, Instant FirstSentAt, Instant SentAt)> _outstanding = new(int.MaxValue);
-    // The number differs from those of all other starts of this member, also with a disk that was wiped.
+    // Report numbers differ from those of this member's other incarnations, even after a disk wipe.
     private ulong _lastNumber = ((ulong)incarnation.Starts << 40) + (uint)incarnation.DiskId;
 
     public int Outstanding => _outstanding.Count;
@@ -92,8 +92,8 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
     }
 
     /// <summary>
-    /// Writes the only outstanding report again, with the same number, so that a response to any copy counts. Sessions that were heard
-    /// since follow its own, to keep them alive. Their pongs still wait for the next report.
+    /// Writes the only outstanding report again, with the same number, so that a response to any copy counts. Sessions heard from since
+    /// then are appended, to keep them alive. Their pongs still wait for the next report.
     /// </summary>
     public void Repeat(Arena to, int atMost, Instant now)
     {
@@ -124,7 +124,10 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
         }
     }
 
-    /// <summary>Returns whether the oldest outstanding report means this connection, and no former one, by its session.</summary>
+    /// <summary>
+    /// Returns whether this connection's session id in the oldest outstanding report refers to this connection rather than to an earlier
+    /// one.
+    /// </summary>
     public bool IsReported(Connection connection) => connection.Touch.FirstReport <= Number;
 
     /// <summary>Ends the oldest outstanding report, which was answered.</summary>

@@ -4,13 +4,19 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The touches of sessions, and the pongs and syncs that wait until the leader has confirmed them.</summary>
 /// <remarks>
-/// A pong promises the client that its session lives for a timeout from when the ping was sent. So the touch is recorded first. The pong is
-/// sent when a quorum has shown that the leader still led after the ping had arrived (docs/design.md#confirmed-pongs). After a leader has
-/// proposed to close a session, it confirms nothing to it any more (docs/design.md#touches-at-append).
-/// <para>
-/// A touch does not count until the entry that ends its session's silence is applied, or while the session is being closed. Then its pong
-/// or sync is kept and tried again. Other sessions do not wait for it.
-/// </para>
+/// A pong advances the client's fence: it promises that the session lives for a full timeout from when the ping was sent. So a pong may be
+/// sent only after the leader has recorded the touch, and a quorum has confirmed its leadership since the ping arrived
+/// (docs/design.md#confirmed-pongs). Answering immediately, even on the leader, would allow two lock holders:
+/// <list type="number">
+/// <item>The leader and a lock holder are partitioned from the other members, which elect a new leader.</item>
+/// <item>The old leader has not noticed yet. It answers a ping, and the holder advances its fence.</item>
+/// <item>The new leader started its session timer before that ping, and never hears of it. It expires the session before the fence, and the
+/// next contender acquires the lock.</item>
+/// </list>
+/// <para>For the same reason, a touch does not count once the leader has proposed to close the session (docs/design.md#touches-at-append),
+/// or while a later leader could still see the session as silent (<see cref="Expiry.MaySeemSilent"/>). Its pong or sync is then held back
+/// and retried, without delaying other sessions.</para>
+/// <para>The planted bugs <c>PongsUnconfirmed</c> and <c>ClosingSessionTouched</c> show that the simulator checks these rules.</para>
 /// </remarks>
 internal sealed partial class Touches(IProposer proposer, Machine machine, Expiry expiry, TouchReports reports)
 {
@@ -25,7 +31,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
     /// <summary>Whether pongs or syncs wait for <see cref="RetryUnrecorded"/>.</summary>
     public bool HasUnrecorded => _unrecorded.Count > 0;
 
-    /// <summary>Records a touch of an established session: on the leader at once, on other members for the next report.</summary>
+    /// <summary>Records a touch of an established session: on the leader immediately, on other members for the next report.</summary>
     public void Heard(Connection connection, ClockReading now)
     {
         if (!proposer.Leads)
@@ -185,7 +191,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
     /// <summary>Whether a round is confirmed.</summary>
     public bool IsConfirmed(ulong round) => round <= _confirmed;
 
-    /// <summary>Marks all rounds up to this one as confirmed, and what was committed before them as applied.</summary>
+    /// <summary>Marks all rounds up to this one as confirmed, and the entries committed before them as applied.</summary>
     public void Confirm(ulong round)
     {
         _confirmed = Math.Max(_confirmed, round);

@@ -58,7 +58,7 @@ internal sealed partial class Latencies
         _currentCount = 0;
     }
 
-    /// <summary>Returns the shortest time that this many thousandths of the recent values do not exceed; zero if there are none.</summary>
+    /// <summary>Returns a percentile of the recent values, given in thousandths (990 for p99); zero if there are none.</summary>
     public TimeSpan Percentile(int thousandths)
     {
         Invariant.Holds(thousandths is > 0 and <= 1000);

@@ -7,7 +7,7 @@ namespace Quorate.Kernel;
 /// <summary>The statistics of a server since its start or the last srst. They are for monitoring; no decision depends on them.</summary>
 internal sealed class ServerStatistics
 {
-    // The table Metrics says what each of them counts.
+    // The Metrics table describes each field.
     public long PacketsReceived;
     public long BytesReceived;
     public long PacketsSent;

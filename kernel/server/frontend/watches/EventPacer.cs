@@ -1,22 +1,22 @@
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The times at which the events of one-shot child watches are sent (docs/design/watches.md#delayed-events). Many clients read the whole
-/// list after each event. So while a large, much watched directory keeps changing, its events are sent together, once in each interval.
+/// Rate-limits the events of one-shot child watches (docs/design/watches.md#delayed-events). Many clients read the whole list after each
+/// event. So while a large, heavily watched directory keeps changing, its events are sent together, once in each interval.
 /// </summary>
 internal sealed class EventPacer(Limits limits)
 {
-    /// <summary>The longest interval. It leaves a late timer some room within the second that is promised.</summary>
+    /// <summary>The longest interval. Events are promised within one second, and the rest is a margin for late timers.</summary>
     private const int MillisecondsMax = 900;
 
-    /// <summary>The present interval of a directory, and the watchers whose events were delayed in it.</summary>
+    /// <summary>The current interval of a directory, and the watchers whose events were delayed in it.</summary>
     private record struct Pace(Instant ChangedAt, Instant EndsAt, TimeSpan Interval, int Watchers);
 
-    // Two generations by slot, so that the directories that have become quiet are forgotten without a search.
+    // Keyed by slot. Swapping the two generations drops quiet directories without a scan.
     private Dictionary<int, Pace> _recent = [], _older = [];
     private Instant _swapAt;
 
-    /// <summary>Until this time <see cref="RecordChange"/> must be called also for a change that nobody watches.</summary>
+    /// <summary>Until this time <see cref="RecordChange"/> must be called even for a change that nobody watches.</summary>
     public Instant BusyUntil { get; private set; }
 
     /// <summary>Whether events of the directory in this slot may be delayed now.</summary>

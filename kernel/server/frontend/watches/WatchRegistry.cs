@@ -35,7 +35,9 @@ internal sealed class WatchRegistry(WatchTable table, Connections connections, M
         connection.Watches.Count(addedBytes: table.Bytes - bytesBefore, totalBytes: table.BytesOf(connection.Slot));
     }
 
-    /// <summary>Returns whether a znode exists that a client may not read. That a znode is missing is no secret: exists tells it.</summary>
+    /// <summary>
+    /// Returns whether a znode exists but the client may not read it. Missing znodes are not hidden, because exists reveals them anyway.
+    /// </summary>
     public bool IsHidden(Connection connection, ReadOnlySpan<byte> path)
     {
         var tree = machine.Tree;
@@ -47,8 +49,8 @@ internal sealed class WatchRegistry(WatchTable table, Connections connections, M
 
     /// <summary>Lists every watch on data with its session, until the list is full.</summary>
     /// <remarks>
-    /// The connections with the most watches come first, so that a list that is cut still shows a leak. After half a list, a connection
-    /// yields to all others.
+    /// The connections with the most watches come first, so that a truncated list still shows a leak. A connection that has filled half the
+    /// listing moves behind all others.
     /// </remarks>
     public void ListData(IAdminListing to)
     {

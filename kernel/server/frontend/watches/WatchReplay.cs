@@ -5,15 +5,15 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>
 /// The handling of setWatches and setWatches2. A client that has reconnected sends its watches and the newest zxid that it has seen. Events
-/// that it has missed are sent at once; the other watches are set again (docs/protocol.md#setwatches).
+/// that it has missed are sent immediately; the other watches are set again (docs/protocol.md#setwatches).
 /// </summary>
 /// <remarks>
-/// Events for missed changes have the zxid −1. A znode that the client may not read counts as unchanged. Its watch is set for every zxid
-/// that the client names, so the request reveals nothing about it.
+/// Events for missed changes have the zxid −1. A znode that the client may not read counts as unchanged. Its watch is set whatever zxid the
+/// client sends, so the request reveals nothing about it.
 /// </remarks>
 internal sealed class WatchReplay(WatchRegistry watches, Connections connections, Machine machine, ClientBudget budget)
 {
-    /// <summary>The most bytes of events for a byte of a request: the event for an empty path is 32 bytes long.</summary>
+    /// <summary>The maximum ratio of event bytes to request bytes: an empty path takes 4 bytes, and its event 32.</summary>
     public const int EventBytesPerByte = 8;
 
     private static readonly Zxid NoZxid = new(-1);

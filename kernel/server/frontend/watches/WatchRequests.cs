@@ -55,8 +55,8 @@ internal sealed class WatchRequests(
     }
 
     /// <summary>
-    /// Looks for a watch of a connection. A change removes one-shot watches, so they are not found on a znode that the client may not
-    /// read: the client would learn when the znode changes.
+    /// Looks for a connection's watch. One-shot watches on a znode that the client may not read are reported as missing. A change removes
+    /// them, so polling checkWatches would otherwise reveal when the znode changes.
     /// </summary>
     private ErrorCode Find(Connection connection, ReadOnlySpan<byte> path, WatchKinds kinds)
     {

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>What <see cref="Authentication"/> knows of a connection.</summary>
+/// <summary>The per-connection state of <see cref="Authentication"/>.</summary>
 internal struct LoginState()
 {
     private byte[] _identities = [];
@@ -8,10 +8,13 @@ internal struct LoginState()
     /// <summary>The authenticated identities, encoded.</summary>
     public readonly ReadOnlySpan<byte> Identities => _identities;
 
-    /// <summary>The digest identities that the operator has listed, encoded. Any password yields an unlisted digest identity.</summary>
+    /// <summary>
+    /// The connection's digest identities that the operator has listed, encoded. Unlisted digests prove nothing, because any password
+    /// yields one.
+    /// </summary>
     public byte[] ListedDigests { get; private set; } = [];
 
-    /// <summary>The serial number of the last ACL that was evaluated for a watch event, with the present identities.</summary>
+    /// <summary>The serial number of the last ACL that was evaluated for a watch event, with the current identities.</summary>
     public ulong CachedAcl { get; private set; }
 
     /// <summary>The number of auth and sasl packets after which the connection still lacked a required identity.</summary>
@@ -23,7 +26,7 @@ internal struct LoginState()
     /// <summary>Whether the client has got a null token, which ends a SASL exchange.</summary>
     public bool IsSaslOver { get; private set; }
 
-    /// <summary>Replaces the identities, and forgets what the former identities were permitted.</summary>
+    /// <summary>Replaces the identities, and invalidates the cached ACL result.</summary>
     public void SetIdentities(ReadOnlySpan<byte> identities)
     {
         _identities = identities.ToArray();

@@ -5,13 +5,13 @@ internal struct ReadWindowState()
 {
     private ulong _batch;
 
-    /// <summary>The maximum number of reads that are admitted at once.</summary>
+    /// <summary>The maximum number of reads that are admitted at a time.</summary>
     public int Size { get; private set; } = Limits.InitialReadWindow;
 
     /// <summary>The bytes of the replies in the last batch that has answered a read of the connection.</summary>
     public int BatchBytes { get; private set; }
 
-    /// <summary>Whether the connection has used its read bytes of the batch.</summary>
+    /// <summary>Whether the connection has exhausted its read quota for this batch.</summary>
     public bool IsExhausted { get; private set; }
 
     /// <summary>Counts a reply of the batch with this number.</summary>

@@ -9,11 +9,14 @@ internal enum RequestKind : byte
     Read,
     /// <summary>Proposed; answered when applied.</summary>
     Write,
-    /// <summary>Answered when a read index requested after its arrival is confirmed. In a full batch it becomes a read then.</summary>
+    /// <summary>
+    /// Answered when a read index requested after its arrival is confirmed. If the batch's quota for sync replies is used up by then, it is
+    /// queued as a read.
+    /// </summary>
     Sync,
 }
 
-/// <summary>An unanswered request. Its record is in the connection's queue, or in the pipeline's if it was ready at once.</summary>
+/// <summary>An unanswered request. Its record is in the connection's queue, or in the pipeline's if it was ready on arrival.</summary>
 internal struct Request
 {
     public const long Nowhere = -1;

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Frontend;
 internal partial struct RequestQueue()
 {
     private readonly Ring<Request> _requests = new(int.MaxValue);
-    private int _withdrawnReads;   // their places in the pipeline's queue of ready reads are void
+    private int _withdrawnReads;   // each leaves a stale entry in the pipeline's ready queue
     private int _pongs;
 
     /// <summary>The number of oldest requests that are reads ready to be answered.</summary>
@@ -20,7 +20,7 @@ internal partial struct RequestQueue()
     /// <summary>The number of reads among <see cref="Proposed"/>.</summary>
     public int AdmittedReads { get; private set; }
 
-    /// <summary>The records of requests that could not be served at once.</summary>
+    /// <summary>The records of requests that could not be served immediately.</summary>
     public ByteQueue Records { get; private set; } = new();
 
     /// <summary>The sequence number of the last write that was proposed on this attachment.</summary>
@@ -41,7 +41,7 @@ internal partial struct RequestQueue()
     public readonly bool HasProposedClose => Proposed > 0 && _requests[Proposed - 1].Op == OpCode.CloseSession;
 
     /// <summary>
-    /// Whether the last proposal is an unanswered reconfig. Nothing is proposed behind a reconfig: the leader may keep it for a while, and
+    /// Whether the last proposal is an unanswered reconfig. Nothing is proposed after a reconfig: the leader may hold it for a while, and
     /// its reply is sent later than its entry is applied.
     /// </summary>
     public readonly bool IsChangingMembers => Proposed > 0 && _requests[Proposed - 1] is { Kind: RequestKind.Write, Op: OpCode.Reconfig };
@@ -93,7 +93,7 @@ internal partial struct RequestQueue()
         Ready--;
     }
 
-    /// <summary>Takes back the admission of all reads. The oldest read has left the pipeline's queue of ready reads already.</summary>
+    /// <summary>Revokes the admission of all reads. The oldest read has left the pipeline's queue of ready reads already.</summary>
     public void WithdrawReads()
     {
         _withdrawnReads = Ready - 1;
@@ -102,7 +102,7 @@ internal partial struct RequestQueue()
         AdmittedReads = 0;
     }
 
-    /// <summary>Uses up a void place in the pipeline's queue of ready reads. Returns false if the connection has none.</summary>
+    /// <summary>Skips a ready-queue entry left by a withdrawn read. Returns false if the connection has none.</summary>
     public bool TrySkipWithdrawnRead()
     {
         if (_withdrawnReads <= 0)

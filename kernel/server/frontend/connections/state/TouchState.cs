@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>What <see cref="Touches"/> and its <see cref="TouchReports"/> know of a connection.</summary>
+/// <summary>The per-connection state of <see cref="Touches"/> and <see cref="TouchReports"/>.</summary>
 internal struct TouchState()
 {
     /// <summary>The number of the first touch report with the connection's session; the largest number until there is one.</summary>
@@ -23,17 +23,17 @@ internal struct TouchState()
     /// </summary>
     public bool IsRefused { get; private set; }
 
-    /// <summary>A time at or after which a leader is known to have touched the session, once it is established.</summary>
+    /// <summary>A lower bound on the time at which a leader last touched the session. Valid once the session is established.</summary>
     public Instant ConfirmedAt { get; private set; }
 
     public void Confirm(Instant touchedAt) => ConfirmedAt = touchedAt;
 
     public void AwaitFirstRequest() => AwaitsFirstRequest = true;
 
-    /// <summary>Records a request that this member has counted as the leader.</summary>
+    /// <summary>Records a request whose touch this member, as the leader, has recorded itself.</summary>
     public void RequestRecorded() => AwaitsFirstRequest = false;
 
-    /// <summary>Records a request of which the leader must learn by a report.</summary>
+    /// <summary>Records a request whose touch must be reported to the leader.</summary>
     public void RequestToReport()
     {
         ReportsFirstRequest |= AwaitsFirstRequest;

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>A connection's share of the totals that <see cref="Connections"/> keeps, and the place of its output.</summary>
+/// <summary>A connection's share of the totals that <see cref="Connections"/> keeps, and the position of its last reply.</summary>
 internal struct TrafficState
 {
     /// <summary>The value of <see cref="Connection.BufferBytes"/> when it was last counted.</summary>

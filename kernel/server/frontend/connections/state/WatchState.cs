@@ -1,11 +1,13 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>What the <see cref="WatchRegistry"/> and the <see cref="WatchTrigger"/> know of a connection, beside its watches.</summary>
+/// <summary>
+/// The per-connection state of <see cref="WatchRegistry"/> and <see cref="WatchTrigger"/>, apart from the watches themselves.
+/// </summary>
 internal struct WatchState
 {
     private ulong _lastEvent;
 
-    /// <summary>The most bytes that the connection's watches have had.</summary>
+    /// <summary>The peak size of the connection's watches, in bytes.</summary>
     public long MostBytes { get; private set; }
 
     /// <summary>The bytes that its watches have ever added to the table. A path that was watched already adds none.</summary>

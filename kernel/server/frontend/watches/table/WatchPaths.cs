@@ -11,7 +11,7 @@ internal sealed partial class WatchPaths : IBlobOwners
     /// <summary>The size of a path's slot and hash bucket, in bytes.</summary>
     public const int SlotBytes = 44;
 
-    /// <summary>The most that the block of a short path adds to its length, in bytes.</summary>
+    /// <summary>The maximum allocation overhead of a short path, in bytes.</summary>
     private const int BlockBytes = 11;
 
     private readonly ShrinkingSlab<WatchedPath> _paths = new();
@@ -23,7 +23,7 @@ internal sealed partial class WatchPaths : IBlobOwners
 
     public WorkMeter Work { get; } = new();
 
-    /// <summary>The hash of the paths, before its first byte.</summary>
+    /// <summary>The initial state of the incremental path hash.</summary>
     public Hash64.Prefixes Hash => new(_hashKey);
 
     public int Count => _chains.Count;

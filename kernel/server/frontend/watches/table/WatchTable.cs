@@ -67,12 +67,12 @@ internal sealed partial class WatchTable
 
     public WorkMeter Work => _paths.Work;
 
-    /// <summary>The hash for <see cref="FirstAbove"/>, before its first byte.</summary>
+    /// <summary>The initial hash state for <see cref="FirstAbove"/>.</summary>
     public Hash64.Prefixes PathHash => _paths.Hash;
 
     public int PathCount => _paths.Count;
 
-    /// <summary>What the watches count in the budget: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
+    /// <summary>The memory charged to the client budget: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
     public long Bytes => _paths.UsedBytes + (long)Count * WatchBytes;
 
     /// <summary>The memory of the free slots, in bytes.</summary>
@@ -150,7 +150,7 @@ internal sealed partial class WatchTable
         return watched.First;
     }
 
-    /// <summary>Finds the first watch on a level that has recursive watches. Continues the hash of the level above.</summary>
+    /// <summary>Finds the first watch on an ancestor path, if that path has recursive watches. Continues its parent's hash.</summary>
     public int FirstAbove(ReadOnlySpan<byte> level, ref Hash64.Prefixes hash) =>
         _paths.FindRecursive(level, ref hash) is var number && number == WatchPaths.None ? None : _paths[number].First;
 
@@ -211,7 +211,7 @@ internal sealed partial class WatchTable
         ref var ofConnection = ref _connections[watch.Connection].DataCount;
         ref var ofPath = ref _paths[watch.Path].DataWatches;
         (DataCount, ofConnection, ofPath) = (DataCount + change, ofConnection + change, ofPath + change);
-        if (ofConnection == Math.Max(change, 0))   // the first is new, or the last is gone
+        if (ofConnection == Math.Max(change, 0))   // the count went from 0 to 1, or from 1 to 0
             ConnectionsWithData += change;
         if (ofPath == Math.Max(change, 0))
             PathsWithData += change;
