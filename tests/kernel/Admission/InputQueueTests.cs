@@ -3,7 +3,7 @@ using Quorate.Kernel.Admission;
 
 namespace Quorate.Tests.Admission;
 
-/// <summary>Inputs of members pass those of clients.</summary>
+/// <summary>Inputs from members have priority over inputs from clients.</summary>
 public sealed class InputQueueTests
 {
     private const int PassesMax = InputQueue<int>.PassesMax;

@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>Who gets the last memory for clients, and who waits for it (kernel/docs/design/flow.md#the-budget-of-clients).</summary>
+/// <summary>Which clients are served, delayed or evicted when memory is short (kernel/docs/design/flow.md#the-budget-of-clients).</summary>
 public class ClientBudgetTests
 {
     private const int Megabyte = 1 << 20;
@@ -16,7 +16,7 @@ public class ClientBudgetTests
 
     private enum Act { ReadLarge, ReadSmall, Write, Sync, Fill, Empty, Stall, Drain }
 
-    /// <summary>The holders grow side by side, and then one more after the other takes all that it gets.</summary>
+    /// <summary>Some clients add watches in turn until memory is short. Then 20 more clients each try to add five.</summary>
     [Theory]
     [InlineData(1, false), InlineData(2, false), InlineData(2, true), InlineData(40, false), InlineData(40, true)]
     public void New_sessions_and_few_watches_have_room_beside_any_number_of_large_holders(int count, bool isRestored)
@@ -67,7 +67,7 @@ public class ClientBudgetTests
         largest.Client.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
     }
 
-    /// <summary>A 64th of the budget is the room of eight of these watches.</summary>
+    /// <summary>Eight of these watches take 1/64 of the budget.</summary>
     [Theory]
     [InlineData(6, false), InlineData(300, true)]
     public void Sessions_that_have_not_logged_in_displace_only_a_leak(int watches, bool isDisplaced)
@@ -225,7 +225,7 @@ public class ClientBudgetTests
                         expected.Add(large);
                         break;
                     case Act.ReadSmall:
-                        client.Exists($"/{index}-{expected.Count + 1}").SendAll();   // it must not see the write behind it
+                        client.Exists($"/{index}-{expected.Count + 1}").SendAll();   // the read must not see the next write
                         expected.Add("exists NoNode");
                         break;
                     case Act.Write:

@@ -158,7 +158,7 @@ public class ConnectionBoundTests
             world.Deliver(InputKind.ClientDrained, greedy.Id.Value, []);
             other.Get("/big").SendAll();
         });
-        Assert.Equal(2_000, before);   // the replies in the read window; later batches had the others
+        Assert.Equal(2_000, before);   // only the replies in the read window; the rest follow in later batches
         Assert.Equal(50, greedy.Take().Length);
     }
 

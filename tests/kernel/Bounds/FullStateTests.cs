@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>A server at a limit of the replicated state refuses growth and nothing else, also after a restart. Its log says why.</summary>
+/// <summary>At a state size limit, a server rejects only growth, even after a restart, and logs which limit was hit.</summary>
 public class FullStateTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };

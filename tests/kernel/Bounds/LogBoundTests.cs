@@ -47,9 +47,7 @@ public class LogBoundTests
         Assert.Equal(5, world.Server.SessionCount);
     }
 
-    /// <summary>
-    /// Ten huge transactions are flushed together. The server sends the replies of each before it applies the next but one.
-    /// </summary>
+    /// <summary>Ten huge transactions are flushed together. At most two may be applied but unanswered at any time.</summary>
     [Fact]
     public void A_batch_applies_a_bounded_number_of_changes()
     {
@@ -68,7 +66,7 @@ public class LogBoundTests
         Assert.InRange(ahead, 1, 2);
     }
 
-    /// <summary>A hundred writes are flushed together. Each ten have their replies before the next are applied.</summary>
+    /// <summary>A hundred writes are flushed together. Each group of ten is answered before the next group is applied.</summary>
     [Fact]
     public void EntriesPerBatch_defers_further_entries_to_the_next_batch()
     {

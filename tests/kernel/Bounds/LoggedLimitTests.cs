@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>A limit that ZooKeeper does not have names itself in the log. <see cref="FullStateTests"/> has those of the state.</summary>
+/// <summary>Hitting a limit that ZooKeeper lacks logs its name. <see cref="FullStateTests"/> covers the state size limits.</summary>
 public class LoggedLimitTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };

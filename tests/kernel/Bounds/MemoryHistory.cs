@@ -24,7 +24,7 @@ internal enum PhaseKind
     Thin,
     /// <summary>Sets the data of the znodes that are not kept.</summary>
     Resize,
-    /// <summary>Sets watches, and closes the connection of those that are not kept.</summary>
+    /// <summary>Sets watches on two connections, and closes the connection that has the watches that are not kept.</summary>
     Watches,
     /// <summary>Sets watches on the same paths for many connections, and closes those that are not kept.</summary>
     SharedWatches,
@@ -43,7 +43,7 @@ internal enum PhaseKind
     Restart,
 }
 
-/// <summary>A phase, the size of its values in bytes, and the distance between those that it keeps.</summary>
+/// <summary>A phase whose names or values are <c>Bytes</c> long. One item in every <c>KeptEach</c> is kept.</summary>
 internal readonly record struct Phase(PhaseKind Kind, int Bytes = 0, int KeptEach = int.MaxValue)
 {
     /// <summary>Numbers just above the sizes of blocks, where rounding wastes the most.</summary>
@@ -64,7 +64,9 @@ internal sealed class MemoryHistory
 {
     private const int Frame = 128 << 10, Crowd = 40;
 
-    /// <summary>The bound of the effects: what the driver lets collect, and the largest answer, which is that to a setWatches.</summary>
+    /// <summary>
+    /// The bound on buffered effects: the amount that the driver lets accumulate, plus the largest reply (to a setWatches).
+    /// </summary>
     private const int EffectBytes = (4 << 20) + 8 * Frame;
 
     /// <summary>The pace of a snapshot without writes (kernel/docs/design/snapshots.md#moving-cursor).</summary>
@@ -72,13 +74,13 @@ internal sealed class MemoryHistory
 
     private static readonly Limits Limits = MemoryBudgets.Apply(new() { FrameBytes = Frame }, available: 64 << 20);
 
-    /// <summary>The largest write: what is in flight, the overflow, the record that reaches each of them, and a chunk.</summary>
+    /// <summary>The largest snapshot write: the in-flight and overflow limits, one record beyond each limit, and a chunk.</summary>
     private static readonly long SnapshotBytes = Limits.SnapshotBytesInFlight + TreeCursor.OverflowBytes + 3 * Frame;
 
     /// <summary>The bound of the memory that the server does not count. Buffers that grow by doubling count twice.</summary>
     private static readonly long Buffers = 2 * SnapshotBytes
         + 4 * Limits.LogRingBytes       // the recent log, its headers, and the records for the journal
-        + 2 * FileScan.ReadBytes        // the window of recovery
+        + 2 * FileScan.ReadBytes        // the read buffer for recovery
         + 2 * 40 * Limits.EphemeralsPerSession   // the changes and the freed blobs of one entry
         + (1 << 20);                    // the undo log, and all small tables
 
@@ -102,7 +104,7 @@ internal sealed class MemoryHistory
     /// <summary>The largest memory that the server did not count so far, as a share of its bound.</summary>
     public double BufferShare { get; private set; }
 
-    /// <summary>The most effects that had collected so far, as a share of their bound.</summary>
+    /// <summary>The peak size of the buffered effects so far, as a share of its bound.</summary>
     public double EffectShare => (double)_world.LargestEffects / EffectBytes;
 
     public static long TreeBound(Limits limits) => (limits.StateBytes + limits.FrameBytes) * 7 / 5 + (4 << 20);
@@ -133,7 +135,7 @@ internal sealed class MemoryHistory
         Assert.InRange(_world.LargestEffects, 0, EffectBytes);
     }
 
-    /// <summary>Returns the size of the fields and items of all objects, also of the unused room inside collections.</summary>
+    /// <summary>Returns the size of all objects reachable from the server, including the unused capacity of collections.</summary>
     private long ReachableBytes()
     {
         var (seen, unvisited, bytes) = (new HashSet<object>([_world], ReferenceEqualityComparer.Instance), new Stack<object?>(), 0L);

@@ -149,7 +149,9 @@ public class StateBoundTests
         Assert.InRange(world.Server.Machine.Access.EntriesRead - before, 1, 2000);
     }
 
-    /// <summary>Each client has other identities, so each long ACL is checked for each of them. Its length does not matter.</summary>
+    /// <summary>
+    /// Each client has different identities, so each ACL is checked per client. The cost must not grow with the ACL's length.
+    /// </summary>
     [Fact]
     public void The_check_of_a_long_list_compares_a_few_entries()
     {
@@ -175,7 +177,9 @@ public class StateBoundTests
         Assert.All(watchers, static watcher => Assert.Equal(100, watcher.Take().Length));
     }
 
-    /// <summary>The watchers share these events, so the limit on the work ends them: each notification counts as one item.</summary>
+    /// <summary>
+    /// The watchers share these events, so it is the work limit that stops the fan-out. Each notification counts as one item.
+    /// </summary>
     [Fact]
     public void A_transaction_causes_a_bounded_number_of_notifications()
     {

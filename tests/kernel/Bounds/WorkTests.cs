@@ -62,7 +62,7 @@ public class WorkTests
         Assert.InRange(ahead, 1, 3);
     }
 
-    /// <summary>The entries are shorter than the log between two snapshots, but a restart would have to repeat their work.</summary>
+    /// <summary>The entries total less than <c>SnapshotEveryBytes</c>, but replaying them after a restart would be expensive.</summary>
     [Fact]
     public void Much_work_brings_the_next_snapshot_forward()
     {

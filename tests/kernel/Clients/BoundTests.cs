@@ -4,7 +4,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Each limit of a client, and the work for a request.</summary>
+/// <summary>The client's limits, and its allocations per request.</summary>
 public class BoundTests
 {
     [Fact]

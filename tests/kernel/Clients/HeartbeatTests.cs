@@ -4,10 +4,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>
-/// Pings, silent servers, and the end of the client's lease. The session timeout is 9 s, a third of it 3 s, and the assumed clock drift 0.1
-/// %.
-/// </summary>
+/// <summary>Pings, silent servers, and lease expiry. The session timeout is 9 s, and the assumed clock drift is 0.1 %.</summary>
 public class HeartbeatTests
 {
     /// <summary>9 s × (1 − 0.001)/(1 + 0.001), rounded down to whole ticks.</summary>
@@ -163,7 +160,7 @@ public class HeartbeatTests
         Assert.Equal(["send 1: -2 Ping"], client.TakeEffects());
     }
 
-    /// <summary>After a suspension, frames that wait to be read answer requests from before it. So they do not renew the lease.</summary>
+    /// <summary>Replies buffered while the process was suspended answer old requests, so they do not renew the lease.</summary>
     [Fact]
     public void After_a_suspension_the_client_cannot_rely_on_its_session()
     {
@@ -229,7 +226,7 @@ public class HeartbeatTests
         var client = ScriptedClient.AtZooKeeper().Attached();
         var fence = client.Client.FenceAt;
         client.Sleep(1).Ask(1, OpCode.Create).Reply(1, 5);
-        Assert.Equal(fence, client.Client.FenceAt);   // it proves the attach, from which the lease is counted already
+        Assert.Equal(fence, client.Client.FenceAt);   // the write only confirms the attach, where the lease already starts
         client.Sleep(2).Ask(2, OpCode.Create).Reply(2, 6).Sleep(2.25).Ask(3, OpCode.Create).Reply(3, 7);
         Assert.True(client.Client.FenceAt > fence);
         client.Advance(2.2);

@@ -2,7 +2,9 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Servers that close a client's connections: for ever, because they have lost data that it has seen, or for a while.</summary>
+/// <summary>
+/// Servers that close a client's connections, either temporarily, or permanently because they lost data that it has seen.
+/// </summary>
 public class LostHistoryTests
 {
     private const string WithoutZxid = "session 0x51 zxid 0x0 timeout 10000";

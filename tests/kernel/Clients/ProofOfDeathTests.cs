@@ -3,7 +3,7 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>The decision of a witness, against a model of what Linux shows to it.</summary>
+/// <summary>When a witness may conclude that a process has exited, tested against a model of Linux process information.</summary>
 public sealed class ProofOfDeathTests
 {
     private const long StartTime = 100;
@@ -11,7 +11,10 @@ public sealed class ProofOfDeathTests
     private static readonly Gen<ProcessScope> Scopes = Gen.Select(
         Gen.Int[0, 1], Gen.Int[0, 1], Gen.Int[0, 1], static (boot, pids, time) => new ProcessScope($"{boot}", $"{pids}", $"{time}"));
 
-    /// <summary>Elsewhere, a living process's pid is free or taken. At home, its start time may be hidden or shifted.</summary>
+    /// <summary>
+    /// In another boot or pid namespace, a live process's pid may be unused or belong to another process. In its own, the start time may be
+    /// hidden, or shifted by a time namespace.
+    /// </summary>
     [Fact]
     public void Nothing_that_a_witness_can_find_proves_the_death_of_a_living_process() =>
         Gen.Select(Scopes, Scopes, Gen.Bool, Gen.Bool, Gen.Long[99, 101]).Sample(static (owner, witness, isHidden, isFree, other) =>

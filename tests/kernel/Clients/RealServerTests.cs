@@ -272,7 +272,7 @@ public sealed class RealServerTests : IDisposable
         Assert.Equal(SessionState.Expired, _owner.Client.State);
     }
 
-    /// <summary>Quick restarts use more terms than the clock gives to the next server at the address.</summary>
+    /// <summary>Rapid restarts push the term beyond the initial term that the wiped server derives from the clock.</summary>
     [Fact]
     public void The_session_ends_if_a_wiped_server_is_in_an_earlier_term_than_the_client_has_seen()
     {

@@ -53,7 +53,7 @@ public class RequestTimeoutTests
         Assert.Single(client.Reconnect().Frames);   // the handshake
     }
 
-    /// <summary>The last pause has no ticks, and lies between the handshake and its answer.</summary>
+    /// <summary>The client gets no ticks during the last pause, which falls between the connect request and its reply.</summary>
     [Fact]
     public void A_write_is_sent_unless_it_or_one_before_it_timed_out_while_it_waited() =>
         Gen.Select(Gen.Int[1, 20].Array[1, 12], Gen.Int[0, 40]).Sample(static (pauses, lastPause) =>

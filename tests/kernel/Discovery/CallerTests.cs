@@ -4,7 +4,9 @@ using Quorate.Kernel.Discovery;
 
 namespace Quorate.Tests.Discovery;
 
-/// <summary>The decisions of a caller alone: suspects, ejection and balancing. An instance is a letter.</summary>
+/// <summary>
+/// Client-side service discovery in isolation: suspects, ejection and load balancing. Each instance is named by a letter.
+/// </summary>
 public sealed class CallerTests
 {
     private static readonly DiscoverySettings Settings = new() { Zone = "here" };

@@ -63,7 +63,7 @@ public class BackupTests
             folders.Length);
     }
 
-    /// <summary>A build with that format version has made each backup, while a session had an ephemeral.</summary>
+    /// <summary>Each backup was written by a build with that format version, while a session owned an ephemeral.</summary>
     [Theory, InlineData(6u), InlineData(7u)]
     public void A_backup_of_an_older_format_version_is_restored_in_the_current_format(uint version)
     {
@@ -301,7 +301,7 @@ public class BackupTests
             var changed = (byte[])backup.Clone();
             changed[at] ^= change;
             var reading = Backups.Read(changed);
-            // After the length in the header there is padding, which is not read.
+            // The header ends with padding that is never read, so a change there is harmless.
             if (reading.Summary is { } summary)
                 Assert.Equal(Backups.Read(backup).Summary, summary);
             else

@@ -33,7 +33,7 @@ public sealed class CutoverTests
         {
             var service = new CutoverTests();
             MemoryDisk[] original = [new()];
-            for (var start = 0; start <= restarts; start++)   // faster than the clock gives terms
+            for (var start = 0; start <= restarts; start++)   // uses up terms faster than the clock-derived term advances
                 service.Serve(original);
             foreach (var (way, copy, pause) in steps)
             {

@@ -45,7 +45,7 @@ internal sealed class FrontWorld : IProposer
     public bool MayPropose { get; set; } = true;
     public bool Leads { get; set; } = true;
 
-    /// <summary>Whether the log has space for the end of a silence.</summary>
+    /// <summary>Whether the log has space for the Touched entry that marks a silent session as active again.</summary>
     public bool HasRoom { get; set; } = true;
 
     /// <summary>The number of proposed entries that are not applied yet.</summary>

@@ -78,7 +78,7 @@ public class ExportTests
         Assert.True(tree.Find("/zookeeper/config"u8)!.Data.IsEmpty);
         Assert.Equal((0, true), (export.Summary!.Sessions, export.Summary.IsComplete));
 
-        // One stopped member of several may lack data.
+        // A single stopped member of a cluster may lack the latest writes.
         Assert.False(new FolderExport(MemoryFolder.Inspect(disks[2]), default).Summary!.IsComplete);
     }
 

@@ -83,7 +83,7 @@ public sealed class GapTests
         }
     }
 
-    /// <summary>The logs may be in another folder, and an old one left behind.</summary>
+    /// <summary>The real logs may be in another directory, with only a stale log left next to the snapshot.</summary>
     [Fact]
     public void Logs_that_end_before_the_snapshot_are_refused_like_missing_ones()
     {

@@ -93,7 +93,7 @@ public class ReplayTests
         var alone = Vectors.Import(new() { ["snapshot.5"] = snapshot.Bytes() });
         Vectors.Says("after transaction 0x5", alone.Error);
 
-        // The digest of the empty tree. The digest in the log is right, so the snapshot's was computed during transaction 6.
+        // 1371985504 is the empty tree's digest. The log's digest is right, so the snapshot's was computed during transaction 6.
         var log = new LogFile().Txn(6, OpCode.CreateSession, writer => writer.Int(4000), digest: 1371985504).Bytes();
         Assert.Null(Vectors.Import(new() { ["snapshot.5"] = snapshot.Bytes(), ["log.6"] = log }).Error);
         log = new LogFile().Txn(6, OpCode.CreateSession, writer => writer.Int(4000), digest: 4711).Bytes();

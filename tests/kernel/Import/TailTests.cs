@@ -62,7 +62,7 @@ public class TailTests
         }
     }
 
-    /// <summary>The lengths are below and above those that the follower reads at once.</summary>
+    /// <summary>The gaps of zeros are both shorter and longer than a single read of the tailed log.</summary>
     public static MatrixTheoryData<int, bool, bool> Holes =>
         new([0, 65_400, 70_000, (1 << 20) + 65_400, 3 << 20], [false, true], [false, true]);
 

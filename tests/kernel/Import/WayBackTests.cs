@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>The rollback window, and the end of all writes before an export.</summary>
+/// <summary>The rollback window, and stopping all writes before an export.</summary>
 public class WayBackTests
 {
     /// <summary>The time at which a <see cref="MemoryTrio"/> starts.</summary>

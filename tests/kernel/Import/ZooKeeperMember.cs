@@ -13,7 +13,7 @@ internal readonly record struct Txn(Zxid Zxid, int Choice)
         ["/a", "/b", "/c", "/a/x", "/a/y", "/b/x", "/zookeeper/quota/a", "/zookeeper/quota/a/zookeeper_limits",
             "/zookeeper/quota/a/zookeeper_stats"];
 
-    /// <summary>The choice for data that do not fit into the first portion that a follower reads.</summary>
+    /// <summary>The choice for a transaction that is larger than the first read of a tailed log.</summary>
     public const int Large = 100_000;
 
     /// <summary>The choice for an ephemeral. Its session is unknown, unless another transaction has created it.</summary>
@@ -57,7 +57,7 @@ internal sealed class ZooKeeperMember
 
     public ZooKeeperMember() => Snapshot();
 
-    /// <summary>All transactions in its state, also those that only a snapshot has.</summary>
+    /// <summary>All transactions in the server's state, including those that exist only in a snapshot.</summary>
     public List<Txn> History { get; } = [];
 
     /// <summary>The number of bytes of the last record that have not reached the file yet.</summary>
@@ -132,7 +132,7 @@ internal sealed class ZooKeeperMember
         WriteSnapshot(new(epoch, 0));
     }
 
-    /// <summary>Imports the files for a member that follows.</summary>
+    /// <summary>Imports the files for a member that will then tail ZooKeeper's logs.</summary>
     public FolderImport Import(int leftToTail)
     {
         var files = Files;
@@ -143,7 +143,7 @@ internal sealed class ZooKeeperMember
         return import;
     }
 
-    /// <summary>Reads the logs to their end. Returns what each round has found.</summary>
+    /// <summary>Reads the logs to their end. Returns the transactions found in each round.</summary>
     public IEnumerable<byte[]> Read(ZooKeeperTail tail, bool hasEnded)
     {
         var files = Files;

@@ -19,7 +19,7 @@ internal sealed class ContenderGroup
     private int _counter;
     private long _zxid;
 
-    /// <summary>Creates the contenders. By default their counter overflows soon.</summary>
+    /// <summary>Creates the contenders. By default, the sequence counter of their znodes is about to overflow.</summary>
     public ContenderGroup(LockMode[] modes, ulong seed, int firstNumber = int.MaxValue - 4)
     {
         _counter = firstNumber;

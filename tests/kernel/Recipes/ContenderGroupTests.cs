@@ -35,7 +35,9 @@ public sealed class ContenderGroupTests
         }
     }
 
-    /// <summary>Most contenders know of each other, as those of one session do. Some give up, and some lose their znodes.</summary>
+    /// <summary>
+    /// Most contenders share a local queue, as the contenders of one session do. Some give up, and some lose their znodes.
+    /// </summary>
     [Fact]
     public void Contenders_that_save_lists_overtake_nobody_and_all_get_their_turn()
     {

@@ -5,7 +5,9 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>Contenders of one session, which list the queue only if they cannot know it (kernel/docs/design/client.md#recipes).</summary>
+/// <summary>
+/// Contenders of one session skip listing the queue when they know their predecessor (kernel/docs/design/client.md#recipes).
+/// </summary>
 public sealed class LocalQueueTests
 {
     private const string Own = "~lock-0000000004";

@@ -4,7 +4,7 @@ using Quorate.Kernel.Recipes;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>A registration alone, with one znode and all events that can affect it.</summary>
+/// <summary>A registration in isolation, with one znode and all events that can affect it.</summary>
 public class RegistrationTests
 {
     private static readonly SessionId Ours = new(7), Former = new(5);

@@ -85,7 +85,7 @@ internal sealed partial class ScriptedContender
         Bytes = Bytes($"{_path}/{FullName(name)}"),
     });
 
-    /// <summary>Answers the oldest request with an operation code.</summary>
+    /// <summary>Answers the oldest pending request that has the given operation code.</summary>
     public ScriptedContender Answer(OpCode op, ErrorCode error = ErrorCode.Ok, Action<JuteWriter>? body = null) =>
         Done(op, RequestOutcome.Answered, error, body);
 

@@ -4,7 +4,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Servers;
 
-/// <summary>The scheduler between a host that does anything in any order, and a model of what the server may get.</summary>
+/// <summary>Drives the scheduler with host events in any order, and checks the inputs that it delivers to the server.</summary>
 public sealed class ClientSchedulerTests
 {
     private const int FrameBytes = 12, QueuedBytesMax = 100 * FrameBytes;
@@ -19,7 +19,7 @@ public sealed class ClientSchedulerTests
             var host = new Host(4);
             foreach (var (number, step, frames) in steps)
                 host.Do(host.Connections[number], step, frames);
-            // Unread replies stay unread: they must not keep frames from the server.
+            // Congested connections are not drained here: unread replies must not block the delivery of requests.
             foreach (var connection in host.Connections)
             {
                 host.Do(connection, Step.Release);

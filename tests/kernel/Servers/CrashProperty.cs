@@ -8,7 +8,7 @@ namespace Quorate.Tests.Servers;
 
 /// <summary>
 /// Several sessions, a slow disk, and crashes at any time that lose any of the unflushed sectors. After a restart, all acknowledged writes
-/// are there, no write is there in part, and the log has passed through the recovered state.
+/// must be present, none may be partial, and the state must match the one applied earlier at the same log index.
 /// </summary>
 public class CrashProperty
 {
@@ -94,7 +94,7 @@ public class CrashProperty
                     Open();
                     break;
                 case Event.Reattach:
-                    // Completes the requests of the old connection first. Their replies would be lost, and the expected state with them.
+                    // Finish the old connection's requests first. Otherwise their replies are lost, and the model gets out of step.
                     Do(Event.FinishAll, 0);
                     _sessions[size % _sessions.Count].CheckReplies();
                     _sessions[size % _sessions.Count].Reattach();

@@ -15,7 +15,7 @@ internal sealed class SessionModel
     private readonly List<(string Answer, string State)> _history = [];
     private Dictionary<string, (string Data, int Version, bool Ephemeral)> _nodes = [];
     private bool _closed;
-    private int _answered;   // in _history
+    private int _answered;   // the number of entries in _history that have been answered
 
     public SessionModel(SoloWorld world, int number)
     {

@@ -127,7 +127,7 @@ public class AccessTests
     [InlineData("::ffff:127.0.0.0/104", true)]
     [InlineData("::/0", false)]             // every IPv6 client, but no IPv4 one
     [InlineData("::1", false)]
-    [InlineData("nonsense", false)]         // stored by something that did not look
+    [InlineData("nonsense", false)]         // an invalid id that was stored without validation
     public void An_ip_entry_matches_the_address_under_its_mask(string id, bool matches) =>
         Assert.Equal(matches, Allows([(31, "ip", id)], Permissions.Read, FromLocalhost));
 

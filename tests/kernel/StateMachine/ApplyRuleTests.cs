@@ -4,7 +4,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.StateMachine;
 
-/// <summary>An entry is applied only if its number is the next one (kernel/docs/design.md#the-apply-rule).</summary>
+/// <summary>A write is applied only if it has the next expected sequence number (kernel/docs/design.md#the-apply-rule).</summary>
 public class ApplyRuleTests
 {
     private readonly MachineDriver _driver = new();
@@ -116,7 +116,10 @@ public class ApplyRuleTests
         Assert.Equal(ErrorCode.QuotaExceeded, driver.Create(session, 2, "/e2", flags: 1).Error);
     }
 
-    /// <summary>The leader asks before it appends a reconfig, whose membership takes effect even if the write is then skipped.</summary>
+    /// <summary>
+    /// The leader calls <c>IsNextWrite</c> before it appends a reconfig, because the new membership would take effect even if the write
+    /// were later skipped.
+    /// </summary>
     [Fact]
     public void A_write_from_a_previous_connection_is_not_the_next_write()
     {

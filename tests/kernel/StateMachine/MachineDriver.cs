@@ -38,7 +38,7 @@ internal sealed class MachineDriver
         return Machine.Apply(new(_index, term ?? new(1), _time), command, Changes, new(_reply));
     }
 
-    /// <summary>Applies a proposal of a member itself: opening or attaching a session.</summary>
+    /// <summary>Applies a proposal that a member makes on its own behalf, to open or attach a session.</summary>
     public Outcome MemberProposal(
         CommandKind kind, SessionId session, UInt128 password, ulong? number = null, Incarnation? incarnation = null)
     {

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>ZooKeeper's encoding for tests. It is independent of the kernel's code, so that an error in one of them shows.</summary>
+/// <summary>A Jute encoder that shares no code with the kernel's, so that a bug in either one fails a test.</summary>
 internal sealed class JuteBytes
 {
     private readonly List<byte> _bytes = [];

@@ -3,7 +3,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>Steps that tests take with the memory host.</summary>
+/// <summary>Test helpers for the in-memory host.</summary>
 internal static class MemoryShortcuts
 {
     /// <summary>Opens a client connection to the first member, as if from <paramref name="address"/>.</summary>
@@ -13,7 +13,7 @@ internal static class MemoryShortcuts
     /// <summary>Asks the first member to stop or to write a snapshot.</summary>
     public static void Ask(this MemoryEnsemble ensemble, OperatorRequest request) => ensemble.Members[0].Ask(request);
 
-    /// <summary>Copies the disk of a member whose time stands still.</summary>
+    /// <summary>Copies a member's disk. The member's clock must not advance during the copy.</summary>
     public static MemoryDisk CopyDisk(this MemoryMember member)
     {
         var copy = new MemoryDisk();

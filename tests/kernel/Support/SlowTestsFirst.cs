@@ -5,8 +5,8 @@ using Xunit.v3;
 namespace Quorate.Tests.Support;
 
 /// <summary>
-/// An order in which no core waits for a long class at the end: collections of several classes, then the slow classes, then the others.
-/// Within each of these groups the order is random.
+/// Starts long-running tests first, so that no core is idle at the end of a run: collections of several classes, then slow classes, then
+/// the rest. Within each group the order is random.
 /// </summary>
 internal sealed class SlowTestsFirst : ITestCollectionOrderer
 {

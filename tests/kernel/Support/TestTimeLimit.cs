@@ -3,10 +3,12 @@ using Xunit.v3;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>Ends the test program with the name of a test that hangs. xUnit limits neither all tests nor their cleanup.</summary>
+/// <summary>
+/// Aborts the test process when a test hangs, and names that test. xUnit's timeouts do not cover every test, or test cleanup.
+/// </summary>
 public sealed class TestTimeLimit : INotifyTestLifecycle
 {
-    /// <summary>Longer than the timeout of any test, whose failure says more.</summary>
+    /// <summary>Longer than any test's own timeout, which gives a more informative failure.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(16);
 
     private readonly ConcurrentDictionary<string, Timer> _timers = new();
@@ -14,7 +16,7 @@ public sealed class TestTimeLimit : INotifyTestLifecycle
     public TestTimeLimit() =>
         AppDomain.CurrentDomain.UnhandledException += static (_, crash) => File.AppendAllText(CrashLog, $"{crash.ExceptionObject}\n");
 
-    /// <summary>Says why the program has ended early, because dotnet test drops its last words. .ci/run prints the file.</summary>
+    /// <summary>Records why the process crashed, because dotnet test drops its final output. .ci/run prints the file.</summary>
     private static string CrashLog => Path.Combine(AppContext.BaseDirectory, "crash.log");
 
     public void OnTestStarting(IXunitTest test)

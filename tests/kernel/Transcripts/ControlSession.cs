@@ -4,8 +4,8 @@ using System.Text;
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>
-/// A session besides those of the scenario. It empties the tree before a scenario and closes its sessions afterwards, so that scenarios do
-/// not affect each other.
+/// An extra session that isolates scenarios from each other. It empties the tree before a scenario, and closes the scenario's sessions
+/// afterwards.
 /// </summary>
 internal sealed class ControlSession : IDisposable
 {
@@ -21,8 +21,8 @@ internal sealed class ControlSession : IDisposable
     private ControlSession(ITranscriptConnection connection) => _connection = connection;
 
     /// <summary>
-    /// Deletes all znodes except the system's, creates <see cref="Root"/> and closes the session. Returns the zxid of the close, which is
-    /// the base.
+    /// Deletes all but the system znodes, creates <see cref="Root"/> and closes the session. Returns the zxid of the close, to which a
+    /// transcript's zxids are relative.
     /// </summary>
     public static long Prepare(ITranscriptTarget target)
     {

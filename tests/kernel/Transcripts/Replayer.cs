@@ -102,7 +102,7 @@ internal sealed class Replayer(ITranscriptTarget target)
             return bytes;
         }
 
-        /// <summary>Receives the expected number of frames. Each must match another expected frame.</summary>
+        /// <summary>Receives the expected frames in any order. Each received frame must match a different expected one.</summary>
         private string? Receive(ITranscriptConnection connection, ExpectedFrame[] expected)
         {
             var left = expected.ToList();

@@ -46,7 +46,7 @@ internal sealed record Transcript(string Name, string About, IReadOnlyList<Trans
         spans is null ? [] : [.. spans.AsArray().Select(span => new Span((int)span![0]!, (int)span[1]!, (string)span[2]!))];
 }
 
-/// <summary>A span of a frame, including its length prefix, whose value is known only at run time.</summary>
+/// <summary>A byte range whose value is known only at run time. The offset counts the frame's length prefix.</summary>
 internal readonly record struct Span(int Offset, int Length, string Symbol);
 
 /// <summary>

@@ -97,7 +97,7 @@ public class CursorProperties
         while (!tree.Advance(10))
             steps++;
         Assert.InRange(steps, 20, 5000);
-        Assert.Equal(4 + 1, sink.Records.Count);   // and the ACL of /zookeeper/config
+        Assert.Equal(4 + 1, sink.Records.Count);   // the four system znodes, and the ACL of /zookeeper/config
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public class CursorProperties
         return sink.Records;
     }
 
-    /// <summary>Loads the znodes in a random order, after the ACLs in theirs.</summary>
+    /// <summary>Loads the ACLs in their original order, and then the znodes in a random order.</summary>
     private static Tree Load(List<byte[]> records, SeededRandom random)
     {
         var tree = new Tree(0xABCD);

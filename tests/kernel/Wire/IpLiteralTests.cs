@@ -126,7 +126,7 @@ public class IpLiteralTests
         {
             var width = network.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
             bits = network.IsIPv4MappedToIPv6 ? Math.Max(bits, 96) : Math.Min(bits, width);
-            if (near)   // differs in at most one bit, directly before or after the end of the mask
+            if (near)   // flip the first bit after the prefix, if there is one
                 other = Flipped(network, bits);
             Assert.True(IpPrefix.TryParse(Encoding.UTF8.GetBytes($"{network}/{bits}"), out var prefix));
             Assert.Equal(Naive(network, bits, other), prefix.Contains(new(Expected(other))));

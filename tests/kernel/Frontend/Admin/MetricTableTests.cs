@@ -45,7 +45,7 @@ public class MetricTableTests
         Assert.Equal(before, Mntr());
     }
 
-    /// <summary>Monitoring depends on these names and formats. New metrics may stand between them.</summary>
+    /// <summary>Monitoring depends on these names and formats. New metrics may be inserted between them.</summary>
     [Fact]
     public void Published_names_and_formats_stay_as_they_are()
     {

@@ -53,7 +53,7 @@ public class AuthenticationTests
         Assert.Equal(ErrorCode.Ok, client.Call(RequestFrames.Read(2, OpCode.Exists, "/")).Error);
     }
 
-    /// <summary>kazoo takes the null token for a challenge and answers it, without end.</summary>
+    /// <summary>kazoo treats the null token as a challenge, and would keep answering it forever.</summary>
     [Fact]
     public void A_client_that_requires_sasl_is_refused()
     {

@@ -4,7 +4,7 @@ using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Who gets into a closed ensemble.</summary>
+/// <summary>Which clients are admitted by a cluster that requires a verified identity.</summary>
 public sealed class VerifiedIdentityTests
 {
     private static readonly Settings Closed = new()
@@ -25,7 +25,7 @@ public sealed class VerifiedIdentityTests
         _ => ("x509", "CN=bob"),
     });
 
-    /// <summary>The client also chooses the type of its packets, with which the scheduler marks listed digests.</summary>
+    /// <summary>The scheduler marks listed digests in the packet's type field, so the client also tries to forge that field.</summary>
     [Fact]
     public void A_request_is_served_exactly_if_the_first_credentials_are_listed_or_the_super_users() =>
         Gen.Select(Packet.Array[0, 5], Gen.Byte[0, 1], Gen.Bool, Gen.Bool).Sample(static (packets, type, isHashed, isBeforeGrant) =>

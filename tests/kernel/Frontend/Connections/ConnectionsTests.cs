@@ -14,7 +14,7 @@ public class ConnectionsTests
 
     public ConnectionsTests() => _connections = new(new(), new(), _watches, new(), NullTrace.Instance);
 
-    /// <summary>The removal of a million watches at once would hold up all other clients.</summary>
+    /// <summary>Removing a million watches in one batch would stall all other clients.</summary>
     [Fact]
     public void The_watches_of_a_closed_connection_are_removed_in_portions()
     {

@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The limits on unread replies are the host's. So the kernel must not pile up replies before it hands them over.</summary>
+/// <summary>Only the host limits unread replies, so the kernel must not buffer many replies before it passes them to the host.</summary>
 public class PendingReplyTests
 {
     private const ulong Reader = 1000;

@@ -49,8 +49,8 @@ public class ReadWindowTests
         _world.ApplyOne();
         Assert.Equal(0, _world.Pending);
         _world.AnswerReads();
-        Assert.Equal(1, _world.Pending);   // all others are in the window
-        Assert.False(_world.ApplyOne());   // and not answered yet
+        Assert.Equal(1, _world.Pending);   // the remaining reads now fit into the window, so the write is proposed
+        Assert.False(_world.ApplyOne());   // but it is not applied until they are answered
         _world.Settle();
         Assert.Equal([.. Enumerable.Range(1, 8).Select(xid => $"{xid} Ok")], client.TakeAll());
     }

@@ -3,7 +3,9 @@ using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The windows of three members with tireless writers, before a model of a log with group commit. Times are in ms.</summary>
+/// <summary>
+/// The write windows of three members under saturating load, against a model of a log with group commit. Times are in ms.
+/// </summary>
 public class WriteWindowTests
 {
     private const int WriteBytes = 4000, LogWrites = 4000;

@@ -163,7 +163,7 @@ public class ReadTests
         Assert.Equal(0, _world.Front.Watches.Count);
     }
 
-    /// <summary>A hundred znodes with names of a megabyte once ended a server: a single list of them used up its memory.</summary>
+    /// <summary>Listing a hundred znodes with 1 MB names once crashed a server by running it out of memory.</summary>
     [Fact]
     public void A_list_of_names_beyond_the_limit_fails()
     {

@@ -15,7 +15,7 @@ public class ReconfigReplyTests
         }.Encode(),
     };
 
-    /// <summary>The end of the change.</summary>
+    /// <summary>The final membership entry, which completes the reconfig.</summary>
     private static byte[] End => new ReconfigDecision { Error = ErrorCode.Ok, Membership = [1, 2] }.Encode();
 
     private static byte[] Reconfig(int xid) => RequestFrames.Request(xid, OpCode.Reconfig, w =>

@@ -316,7 +316,7 @@ public class ExpiryTests
         world.Milliseconds += 4000;
         Assert.Empty(Batch(taken: 256, served: 0));   // 300 inputs wait
         Assert.Empty(Batch(taken: 256, served: 16));
-        Assert.Empty(Batch(taken: 256, served: 16));  // they are taken, and 20 connections wait for a turn
+        Assert.Empty(Batch(taken: 256, served: 16));  // the inputs are consumed, but 20 connections still wait for a turn
         Assert.Empty(Batch(taken: 256, served: 16));
         Assert.True(world.Touch(row));
         Assert.Equal([2], Batch(taken: 256, served: 16));
@@ -443,7 +443,7 @@ public class ExpiryTests
 
             static long Reading(long from, long to) => Math.Clamp(to - from, 100, 1000);
 
-            // Returns how much of the delays since a time may have been the work of the batch before each.
+            // Returns how much of the host's lateness since a time could have been spent processing the preceding batches.
             double Worked(long since) => delays.Where(delay => delay.From >= since).Sum(delay =>
                 Math.Clamp(delay.RanAt + Reading(delay.From, delay.To) / 4.0 - delay.From, 0, delay.To - delay.From));
 

@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Pongs and syncs of sessions whose activity cannot be recorded at once. They wait, but not for ever.</summary>
+/// <summary>Pongs and syncs wait until the session's touch can be recorded, but not forever.</summary>
 public class TouchTests
 {
     private readonly FrontWorld _world = new();
@@ -46,7 +46,7 @@ public class TouchTests
         client.Send(RequestFrames.Ping, RequestFrames.Path(1, OpCode.Sync, "/"));
         _world.Settle();
         Assert.False(client.HasReceived);
-        // The request to close is lost with this member's leadership. The new leader was told of the ping.
+        // The pending expiry is dropped when this member loses leadership. The ping is reported to the new leader.
         _world.Leads = false;
         _world.Front.Touches.LeaderChanged(_world.Now);
         Assert.True(_world.Front.TouchReports.HasHeard);

@@ -17,7 +17,7 @@ public class StatisticsTests
         client.Create("/a").Set("/a", "x").Get("/a").SendAll();
         world.Wait(5);
         Assert.True(silent.IsClosedByServer);
-        // Two sessions, two writes, one silence and one expiry; a read is no proposal.
+        // Two sessions, two writes, one silent-session entry and one expiry. Reads are not proposed.
         Assert.Equal((6, 6, 1), (statistics.Proposals - proposals, statistics.Commits - commits, statistics.SessionsExpired));
         var sizes = statistics.ProposalSize;
         Assert.True(sizes.Min > 0 && sizes.Min < sizes.Max);

@@ -4,14 +4,12 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>
-/// The events of one-shot child watches on large, much watched directories (kernel/docs/design/watches.md#delayed-events).
-/// </summary>
+/// <summary>Delayed one-shot child events on large directories with many watchers (kernel/docs/design/watches.md#delayed-events).</summary>
 public class DelayedEventTests
 {
     private const string Changed = "NodeChildrenChanged /d";
 
-    /// <summary>With this rate, a few watchers are a herd.</summary>
+    /// <summary>At this rate, even a few watchers count as a thundering herd.</summary>
     private static readonly Limits LowRate = new() { PacedBytesPerSecond = 256 << 10 };
 
     /// <summary>Consumers read the whole list after each event, as Dubbo's do, while 100 providers start within 5 s.</summary>
@@ -34,7 +32,7 @@ public class DelayedEventTests
         Assert.InRange(total, last, 8 * last);
     }
 
-    /// <summary>The next entry is added only when all hosts have read the previous one, as in ClickHouse's queue of statements.</summary>
+    /// <summary>The next entry is added only when all hosts have read the previous one, as in ClickHouse's distributed DDL queue.</summary>
     [Theory]
     [InlineData(12, 15), InlineData(30, 40)]
     public void The_hosts_of_a_long_queue_hardly_wait_for_their_events(int hosts, int millisecondsMax)
@@ -52,7 +50,7 @@ public class DelayedEventTests
         }
     }
 
-    /// <summary>Each waiter watches the children. The directory also has older children that are no contenders.</summary>
+    /// <summary>Each waiter watches the children. The directory also has older children that do not contend for the lock.</summary>
     [Theory]
     [InlineData(false), InlineData(true)]
     public void The_next_holder_of_a_lock_hears_of_a_release_at_once(bool isEventHeldAlready)
@@ -179,7 +177,7 @@ public class DelayedEventTests
         registry.ListAll("/e").ListAll().Add();
         registry.Writer.Call(RequestFrames.Create(1, "/e/2"));
         Assert.False(registry.Watchers[0].HasReceived);
-        registry.World.Wait(400);   // the time of /e, which is the shorter
+        registry.World.Wait(400);   // the delay of /e, which is shorter than that of /d
         Assert.Equal([Changed, "NodeChildrenChanged /e"], registry.Watchers[0].TakeAll());
     }
 

@@ -8,7 +8,7 @@ public class SharedEventTests
 {
     private const int Watchers = 50, Ephemerals = 100, NameBytes = 200, Persistent = 0, Recursive = 1;
 
-    /// <summary>A little more than the events of the ephemerals take once.</summary>
+    /// <summary>Slightly more than the size of one copy of all deletion events.</summary>
     private const int EventBytes = Ephemerals * (NameBytes + 40);
 
     [Fact]
@@ -28,7 +28,7 @@ public class SharedEventTests
             EndSession(new() { NotificationBytesPerTransaction = EventBytes / 2 }, Recursive),
             static watcher => Assert.True(watcher.IsClosedByServer));
 
-    /// <summary>The deletions lie between the child events, so each child event takes an effect for each watcher.</summary>
+    /// <summary>Deletion events are interleaved with the child events, so each child event needs a separate effect per watcher.</summary>
     [Fact]
     public void Shared_events_that_take_memory_for_each_watcher_count_for_each() =>
         Assert.All(
@@ -43,7 +43,9 @@ public class SharedEventTests
 
     private static string PathOf(int ephemeral) => "/d/" + $"{ephemeral}".PadRight(NameBytes, 'x');
 
-    /// <summary>Closes the owner of the ephemerals in /d. Returns the clients that watch /d in a mode.</summary>
+    /// <summary>
+    /// Closes the session that owns the ephemerals in /d. Returns the clients that watch /d with the given addWatch mode.
+    /// </summary>
     private static TestClient[] EndSession(Limits limits, int mode)
     {
         var world = new FrontWorld(limits: limits);
