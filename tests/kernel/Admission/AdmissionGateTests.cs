@@ -19,7 +19,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(50, false), InlineData(150, true)]
-    public void The_oldest_goes_first_in_a_burst_and_the_newest_under_overload(int milliseconds, bool isOverload)
+    public void Admission_is_FIFO_in_a_burst_and_LIFO_under_overload(int milliseconds, bool isOverload)
     {
         var callers = Call(4);
         _now += TimeSpan.FromMilliseconds(milliseconds);
@@ -54,7 +54,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void A_stranger_who_is_always_the_newest_gets_every_second_turn()
+    public void A_flooding_address_that_always_has_the_newest_connection_gets_only_every_second_turn()
     {
         Call(10, Stranger);
         var clients = Call(5);
@@ -88,7 +88,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void Stalled_handshakes_yield_to_another_address_at_once_and_to_their_own_later()
+    public void Stalled_handshakes_lose_their_slot_to_another_address_immediately_and_to_their_own_after_a_delay()
     {
         Enter(Stranger);   // silent, so it takes no slot
         var stalled = Call(Slots + 1, Stranger, tls: true);
@@ -104,7 +104,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void A_stranger_who_fills_the_room_loses_it_to_others()
+    public void An_address_that_fills_the_gate_has_its_connections_evicted_for_other_addresses()
     {
         var silent = Enumerable.Range(0, 4).Select(_ => Enter(Stranger, room: 3)).ToArray();
         Assert.Equal(Dismissal.None, Enter(address: 1, room: 3).Dismissal);
@@ -146,7 +146,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(1, false), InlineData(10, true)]
-    public void Accepting_is_paced_only_while_it_takes_the_processor_from_a_line_that_stands(int acceptMs, bool isPaced)
+    public void Accepting_is_paced_only_while_it_takes_CPU_time_from_a_standing_queue(int acceptMs, bool isPaced)
     {
         List<Caller> callers = [];
         for (var tick = 0; tick < 5; tick++)
@@ -168,7 +168,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(null, true), InlineData(Stranger, false)]
-    public void A_long_line_paces_accepting_only_if_it_has_many_addresses(ulong? address, bool isPaced)
+    public void A_long_queue_paces_accepting_only_if_it_has_many_addresses(ulong? address, bool isPaced)
     {
         Call(2000, address, tls: true);
         Wait(seconds: 2);
@@ -177,7 +177,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void Abandoned_connections_pace_accepting_only_while_the_backlog_stands(bool wasBacklogEmpty)
+    public void Abandoned_connections_pace_accepting_only_while_the_listen_backlog_never_empties(bool wasBacklogEmpty)
     {
         Abandon(perTick: 400, wasBacklogEmpty);
         Assert.Equal(!wasBacklogEmpty, _gate.IsOverloaded);
@@ -196,7 +196,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void A_crowd_that_the_short_backlog_hides_keeps_accepting_paced()
+    public void Accepting_stays_paced_while_a_shortened_listen_backlog_hides_a_connection_storm()
     {
         const int Capacity = 100, WholeBacklog = 4096;
         var pacer = new AcceptPacer();
@@ -224,7 +224,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void Whatever_has_happened_the_gate_comes_to_rest_with_its_whole_window() =>
+    public void After_any_events_the_gate_becomes_idle_and_recovers_its_full_window() =>
         Gen.Select(Gen.Int[0, 8], Gen.Int[0, 100]).Array[0, 300].Sample(static events => new AdmissionGateTests().Survive(events));
 
     private void Survive((int Kind, int Number)[] events)

@@ -9,7 +9,7 @@ public sealed class InputQueueTests
     private const int PassesMax = InputQueue<int>.PassesMax;
 
     [Fact]
-    public void Members_pass_any_number_of_clients_but_do_not_starve_them()
+    public void Member_inputs_overtake_any_number_of_client_inputs_but_do_not_starve_them()
     {
         var queue = new InputQueue<bool>();
         foreach (var isMember in Enumerable.Repeat(false, 1000).Concat(Enumerable.Repeat(true, 1000)))

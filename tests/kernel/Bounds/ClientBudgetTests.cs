@@ -19,7 +19,7 @@ public class ClientBudgetTests
     /// <summary>Some clients add watches in turn until memory is short. Then 20 more clients each try to add five.</summary>
     [Theory]
     [InlineData(1, false), InlineData(2, false), InlineData(2, true), InlineData(40, false), InlineData(40, true)]
-    public void New_sessions_and_few_watches_have_room_beside_any_number_of_large_holders(int count, bool isRestored)
+    public void New_sessions_and_a_few_watches_are_accepted_despite_any_number_of_heavy_watchers(int count, bool isRestored)
     {
         var world = SoloWorld.Serving(limits: Small);
         var bystander = world.Client();
@@ -39,7 +39,7 @@ public class ClientBudgetTests
 
     [Theory]
     [InlineData(1), InlineData(2), InlineData(3)]
-    public void A_large_holder_displaces_only_those_that_have_eight_times_as_much(int leaks)
+    public void A_heavy_watcher_evicts_only_connections_that_use_eight_times_as_much_memory(int leaks)
     {
         var world = SoloWorld.Serving(limits: Small);
         var leakers = Enumerable.Range(0, leaks).Select(i => new Watcher(world, i)).ToList();
@@ -54,7 +54,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void The_largest_holder_is_closed_when_the_reserve_is_used_up_and_its_session_continues()
+    public void The_connection_with_the_most_memory_is_closed_when_the_reserve_is_used_up_and_keeps_its_session()
     {
         var world = SoloWorld.Serving(limits: Small);
         var (smaller, largest) = (new Watcher(world, 0), new Watcher(world, 1));
@@ -70,7 +70,7 @@ public class ClientBudgetTests
     /// <summary>Eight of these watches take 1/64 of the budget.</summary>
     [Theory]
     [InlineData(6, false), InlineData(300, true)]
-    public void Sessions_that_have_not_logged_in_displace_only_a_leak(int watches, bool isDisplaced)
+    public void Unauthenticated_sessions_evict_only_a_connection_that_leaks_watches(int watches, bool isDisplaced)
     {
         var world = SoloWorld.Serving(new() { RequiredSchemes = ["digest"] }, Small);
         var holder = new Watcher(world, 0);
@@ -137,7 +137,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void A_long_list_that_waits_holds_up_no_read_that_has_room()
+    public void A_long_child_list_that_waits_for_memory_does_not_block_reads_that_fit()
     {
         var world = WithLargeZnode();
         var (lister, other) = (world.Client(), world.Client());
@@ -203,7 +203,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void However_reads_wait_each_request_gets_its_own_reply_in_order() =>
+    public void Replies_stay_in_request_order_when_reads_wait_for_memory() =>
         Gen.Select(Gen.Int[0, 2], Gen.Enum<Act>()).Array[1, 12].Array[1, 12].Sample(static batches =>
         {
             var world = WithLargeZnode();
@@ -259,7 +259,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void Replies_or_incomplete_requests_can_fill_the_room_that_the_other_buffers_leave_and_no_more() =>
+    public void Replies_or_incomplete_requests_can_use_only_the_memory_that_the_other_buffers_leave_free() =>
         Gen.Long[0, 20 * Megabyte].Array[3].Sample(static bytes =>
         {
             const long room = 100 * Megabyte;

@@ -42,7 +42,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void RequestsPerConnection_holds_the_connection_until_half_are_answered()
+    public void RequestsPerConnection_throttles_the_connection_until_half_are_answered()
     {
         var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 4 });
         var (client, other) = (world.Client(), world.Client());
@@ -61,7 +61,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void RequestBytesPerConnection_holds_the_connection_until_half_are_answered()
+    public void RequestBytesPerConnection_throttles_the_connection_until_half_are_answered()
     {
         var world = SoloWorld.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
         var client = world.Client();
@@ -78,7 +78,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void A_small_answered_request_does_not_end_the_hold_for_large_ones()
+    public void Answering_a_small_request_does_not_unthrottle_a_connection_with_large_pending_requests()
     {
         var world = SoloWorld.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
         var client = world.Client();
@@ -93,7 +93,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void Requests_that_the_host_had_read_before_the_hold_are_accepted()
+    public void Requests_that_the_host_read_before_throttling_are_accepted()
     {
         var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 4 });
         var client = world.Client();
@@ -106,7 +106,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void RequestsOutstanding_holds_active_connections_until_half_are_answered()
+    public void RequestsOutstanding_throttles_active_connections_until_half_are_answered()
     {
         var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
         var (quiet, a, b, c) = (world.Client(), world.Client(), world.Client(), world.Client());
@@ -163,7 +163,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void ReadWindowMax_delays_writes_behind_more_reads()
+    public void ReadWindowMax_delays_a_write_that_follows_too_many_pending_reads()
     {
         var world = SoloWorld.Serving(limits: Base with { ReadWindowMax = 2 });
         var client = world.Client();

@@ -106,7 +106,7 @@ public class LogBoundTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void Held_writes_wait_until_the_hold_is_ended_or_over(bool isEnded)
+    public void Paused_writes_wait_until_the_pause_is_lifted_or_expires(bool isEnded)
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -156,7 +156,7 @@ public class LogBoundTests
     }
 
     [Fact]
-    public void Contradicting_limits_are_refused_by_name()
+    public void Inconsistent_limits_are_rejected_at_startup()
     {
         Limits[] contradictions =
         [

@@ -41,7 +41,7 @@ public class LoggedLimitTests
     }
 
     [Fact]
-    public void A_four_letter_word_whose_list_is_cut_is_logged()
+    public void A_truncated_four_letter_word_listing_is_logged()
     {
         var world = SoloWorld.Serving(limits: Base with { ListingLines = 1 }, settings: new() { FourLetterWordsAllowed = ["cons"] });
         world.Client();
@@ -51,7 +51,7 @@ public class LoggedLimitTests
     }
 
     [Fact]
-    public void A_path_that_the_caller_may_not_see_exceeds_no_limit()
+    public void A_path_hidden_from_the_caller_is_not_logged_as_a_truncated_listing()
     {
         var world = SoloWorld.Serving(limits: Base, settings: new() { FourLetterWordsAllowed = ["dump"] });
         world.Client().Ephemeral("/secret").Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/secret", users: 1, anyone: 0))
@@ -61,7 +61,7 @@ public class LoggedLimitTests
     }
 
     [Fact]
-    public void A_connection_too_many_is_logged()
+    public void A_connection_beyond_maxCnxns_is_logged()
     {
         var world = SoloWorld.Serving(limits: Base with { Connections = 1 });
         world.Client();

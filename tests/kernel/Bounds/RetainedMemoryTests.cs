@@ -34,12 +34,12 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     [Theory]
     [InlineData(PhaseKind.Data)]
     [InlineData(PhaseKind.Names)]
-    internal void A_few_znodes_of_each_former_size_do_not_keep_its_memory(PhaseKind kind) =>
+    internal void A_few_surviving_znodes_of_each_size_do_not_pin_the_memory_of_deleted_ones(PhaseKind kind) =>
         new MemoryHistory().Run([.. ShrinkingSizes.SelectMany(size => new Phase[] { new(kind, size), new(PhaseKind.Thin, KeptEach: 14) })]);
 
     /// <summary>Each kind fills the whole budget, and leaves a few znodes in every chunk of its tables.</summary>
     [Fact]
-    public void The_tables_of_former_znodes_leave_their_memory_to_data()
+    public void Table_memory_of_deleted_znodes_is_reused_for_data()
     {
         Phase[] fills = [new(PhaseKind.Parents, 1), new(PhaseKind.EphemeralNames, 1), new(PhaseKind.Acls, 1), new(PhaseKind.Data, 257)];
         var thin = new Phase(PhaseKind.Thin, KeptEach: 500);
@@ -49,15 +49,15 @@ public class RetainedMemoryTests(ITestOutputHelper output)
 
     /// <summary>With 513 entries, the tables of an index have just doubled.</summary>
     [Fact]
-    public void The_indexes_of_long_lists_stay_within_the_budget() =>
+    public void The_indexes_of_long_ACLs_stay_within_the_budget() =>
         output.WriteLine($"tree: {new MemoryHistory().Run(new Phase(PhaseKind.Acls, 512 * 16)).TreeShare:F2}");
 
     [Fact]
-    public void A_few_watches_of_each_former_size_do_not_keep_its_memory() => new MemoryHistory().Run(
+    public void A_few_surviving_watches_of_each_size_do_not_pin_the_memory_of_removed_ones() => new MemoryHistory().Run(
         [.. Enumerable.Range(0, 24).Select(static i => new Phase(PhaseKind.Watches, (int)(400 * Math.Pow(1.15, i)), KeptEach: 40))]);
 
     [Fact]
-    public void Each_resource_of_clients_gives_its_memory_back_to_the_next() => new MemoryHistory().Run(
+    public void Client_memory_freed_by_watches_is_reused_for_other_watches_and_requests() => new MemoryHistory().Run(
         new(PhaseKind.SharedWatches), new(PhaseKind.Watches, 1, KeptEach: 100), new(PhaseKind.Watches, 9000, KeptEach: 2),
         new(PhaseKind.UnreadRequests, 9000));
 
@@ -82,7 +82,7 @@ public class RetainedMemoryTests(ITestOutputHelper output)
         new MemoryHistory().Run(new(PhaseKind.Names, 30_000), new(PhaseKind.Thin, KeptEach: 8), new(burst, 65_000));
 
     [Fact]
-    public void Entries_wait_while_a_snapshot_needs_the_data_that_an_earlier_one_deleted()
+    public void Applying_entries_pauses_while_a_snapshot_still_needs_the_data_that_an_earlier_entry_deleted()
     {
         var world = SoloWorld.Serving(limits: new() { SnapshotBytesInFlight = 100_000 });
         var (owner, other) = (world.Client(), world.Client());
@@ -137,7 +137,7 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     /// <summary>The rows of the table in checklist.md, for znodes with 100 bytes of data and a path of 30.</summary>
     [Theory]
     [InlineData(256, 220_000), InlineData(512, 500_000), InlineData(1024, 1_000_000), InlineData(4096, 4_400_000)]
-    public void A_container_admits_the_znodes_that_the_guide_names(long mebibytes, int znodes)
+    public void Each_container_memory_limit_fits_the_documented_number_of_znodes(long mebibytes, int znodes)
     {
         var limits = MemoryBudgets.Apply(new(), (mebibytes << 20) * 3 / 4);
         Assert.InRange(StateBudget.BytesOf(znodes, 130L * znodes, aclBytes: 0), 0, StateBudget.Usable(limits.StateBytes));

@@ -34,7 +34,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void Znodes_refuses_further_creates_also_in_a_multi()
+    public void The_znode_limit_rejects_further_creates_even_in_a_multi()
     {
         var world = SoloWorld.Serving(limits: Base with { Znodes = 16 });
         var client = world.Client();
@@ -49,7 +49,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void BlobBytes_refuses_writes_that_need_more_memory()
+    public void DataBytes_rejects_writes_that_need_more_memory()
     {
         var world = SoloWorld.Serving(limits: Base with { DataBytes = 1000 });
         var client = world.Client();
@@ -123,7 +123,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void StateBytes_refuses_new_lists_and_accepts_known_ones()
+    public void StateBytes_rejects_new_ACLs_and_accepts_ACLs_that_are_already_stored()
     {
         var world = SoloWorld.Serving(limits: Base with { StateBytes = 4500 });
         var client = world.Client();
@@ -138,7 +138,7 @@ public class StateBoundTests
 
     /// <summary>A multi whose operations all need the same long ACL once stopped all members for half a minute.</summary>
     [Fact]
-    public void A_request_reads_a_long_list_once()
+    public void A_multi_checks_a_long_ACL_only_once()
     {
         var world = SoloWorld.Serving(limits: Base);
         var client = world.Client();
@@ -153,7 +153,7 @@ public class StateBoundTests
     /// Each client has different identities, so each ACL is checked per client. The cost must not grow with the ACL's length.
     /// </summary>
     [Fact]
-    public void The_check_of_a_long_list_compares_a_few_entries()
+    public void Checking_a_long_ACL_compares_only_a_few_entries()
     {
         var world = SoloWorld.Serving(limits: Base);
         var writer = world.Client();

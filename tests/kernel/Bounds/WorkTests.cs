@@ -50,7 +50,7 @@ public class WorkTests
     public void The_search_finds_no_request_above_its_budget() => Assert.Null(new CostSearch(seed: 1, sizeMax: 256 << 10).Run(trials: 300));
 
     [Fact]
-    public void Failing_multis_fill_a_batch_by_their_work()
+    public void The_work_of_failing_multis_counts_towards_the_batch_limit()
     {
         var (world, client, path) = WithDeepPath(new(), Base with { WorkPerBatch = 1000 });
         world.SlowDisk = true;
@@ -64,7 +64,7 @@ public class WorkTests
 
     /// <summary>The entries total less than <c>SnapshotEveryBytes</c>, but replaying them after a restart would be expensive.</summary>
     [Fact]
-    public void Much_work_brings_the_next_snapshot_forward()
+    public void Expensive_entries_trigger_the_next_snapshot_early()
     {
         var (world, client, path) = WithDeepPath(new() { SnapshotEveryBytes = 256 << 10 }, Base);
         world.Execute(OperatorRequest.Snapshot);
@@ -76,7 +76,7 @@ public class WorkTests
     }
 
     [Fact]
-    public void Reads_with_short_replies_use_up_the_share_of_their_connection_by_their_work()
+    public void Expensive_reads_with_short_replies_count_towards_the_batch_limit_of_their_connection()
     {
         var world = new FrontWorld(limits: new() { AnswerBytesPerBatch = 1000 });
         var client = world.Client();
@@ -89,7 +89,7 @@ public class WorkTests
     }
 
     [Fact]
-    public void Long_comparisons_of_getEphemerals_count_towards_the_limit_of_a_list()
+    public void Long_prefix_comparisons_in_getEphemerals_count_towards_ListBytes()
     {
         var client = new FrontWorld(limits: new() { ListBytes = 2000 }).Client();
         var common = "/" + new string('x', 1000);

@@ -65,7 +65,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void The_client_refuses_a_request_that_no_server_would_read()
+    public void The_client_rejects_a_request_that_exceeds_the_frame_limit()
     {
         var client = new ScriptedClient(new() { FrameBytes = 1024, SetWatchesBytes = 1024 }).Attached();
         client.Ask(1, OpCode.Delete, new byte[1024 - RequestHeader.Length]).TakeEffects();
@@ -75,7 +75,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void A_length_at_which_three_connections_were_lost_is_refused_only_for_a_session_timeout()
+    public void A_request_size_that_lost_three_connections_is_rejected_for_only_one_session_timeout()
     {
         var client = new ScriptedClient().Attached();
         var record = new byte[2000];

@@ -11,7 +11,7 @@ public class HeartbeatTests
     private const long Fence = 89_820_179;
 
     [Fact]
-    public void The_fence_is_a_shortened_timeout_after_the_connect_request()
+    public void The_fence_is_the_connect_request_time_plus_the_timeout_minus_clock_drift()
     {
         var client = new ScriptedClient().Tick().Sleep(1).Opened();
         var sent = client.Now;
@@ -77,7 +77,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void The_fence_ends_before_a_close_is_sent()
+    public void The_lease_ends_before_closeSession_is_sent()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.CloseSession);
@@ -221,7 +221,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void Writes_of_the_application_move_the_fence_and_replace_those_of_the_client()
+    public void Application_writes_move_the_fence_and_make_probe_writes_unnecessary()
     {
         var client = ScriptedClient.AtZooKeeper().Attached();
         var fence = client.Client.FenceAt;
@@ -261,7 +261,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void Each_attach_says_anew_whether_pongs_are_confirmed()
+    public void Confirmed_pongs_are_negotiated_again_on_each_reconnect()
     {
         var client = new ScriptedClient().Attached();
         var fence = client.Client.FenceAt;

@@ -70,7 +70,7 @@ public class LostHistoryTests
     }
 
     [Fact]
-    public void The_checks_do_not_keep_a_session_alive_at_servers_that_lack_what_it_has_seen()
+    public void Probes_without_a_zxid_do_not_keep_a_session_alive_on_servers_that_lost_data()
     {
         var client = Disconnected();
         CloseUntilAskedWithoutZxid(client);

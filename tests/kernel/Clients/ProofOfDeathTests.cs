@@ -16,7 +16,7 @@ public sealed class ProofOfDeathTests
     /// hidden, or shifted by a time namespace.
     /// </summary>
     [Fact]
-    public void Nothing_that_a_witness_can_find_proves_the_death_of_a_living_process() =>
+    public void A_witness_never_declares_a_live_process_dead() =>
         Gen.Select(Scopes, Scopes, Gen.Bool, Gen.Bool, Gen.Long[99, 101]).Sample(static (owner, witness, isHidden, isFree, other) =>
         {
             var isHome = (owner.BootId, owner.PidNamespace) == (witness.BootId, witness.PidNamespace);
@@ -27,7 +27,7 @@ public sealed class ProofOfDeathTests
     [Theory]
     [InlineData(0)]
     [InlineData(StartTime + 1)]
-    public void A_start_time_that_an_emulator_has_made_up_is_no_proof(long written)
+    public void A_start_time_faked_by_an_emulator_does_not_prove_that_a_process_exited(long written)
     {
         var home = new ProcessScope("boot", "pids", "time");
         Assert.False(ProofOfDeath.Exists(new(home, 42, written), new(home, IsGone: false, StartTime)));

@@ -28,7 +28,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void Every_kind_of_create()
+    public void Every_create_mode_works_against_a_real_server()
     {
         Assert.Equal("/p", PathOf(_owner.Create("/p")));
         Assert.Equal("/p/s-0000000000", PathOf(_owner.Create("/p/s-", kind: ZnodeKind.PersistentSequential)));
@@ -50,7 +50,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void Data_and_versions()
+    public void SetData_checks_the_version_and_reads_return_the_new_data_and_stat()
     {
         _owner.Create("/a", "one");
         Assert.Equal(ErrorCode.BadVersion, _owner.Set("/a", "two", version: 7).Error);
@@ -67,7 +67,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void Children_and_their_number()
+    public void Children_can_be_listed_and_counted()
     {
         foreach (var path in new[] { "/a", "/a/x", "/a/y", "/a/y/z" })
             _owner.Create(path);
@@ -84,7 +84,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void Access_control_and_identities()
+    public void ACLs_use_the_authenticated_identity_which_survives_a_reconnect()
     {
         Assert.Equal(ErrorCode.Ok, _owner.Ask(OpCode.Auth, w => RequestRecord.Auth(w, "digest"u8, "me:pw"u8)).Error);
         _owner.Create("/a");
@@ -110,7 +110,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void A_multi_that_succeeds_and_one_that_fails()
+    public void Multi_and_multiRead_return_a_result_for_each_operation_on_success_and_failure()
     {
         var all = _owner.Ask(OpCode.Multi, w =>
         {
@@ -296,7 +296,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void Requests_without_a_connection_are_sent_after_the_reconnect_and_refused_after_the_end()
+    public void Requests_made_while_disconnected_are_sent_after_reconnecting_and_rejected_after_the_session_closes()
     {
         _owner.IsCutOff = true;
         _owner.Break();

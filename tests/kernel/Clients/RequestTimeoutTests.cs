@@ -8,7 +8,7 @@ namespace Quorate.Tests.Clients;
 public class RequestTimeoutTests
 {
     [Fact]
-    public void An_unsent_write_takes_the_later_writes_with_it_but_no_read_and_no_request_of_a_recipe()
+    public void The_timeout_of_an_unsent_write_fails_later_writes_but_not_reads_or_recipe_requests()
     {
         var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.Create, "/first").Advance(20);
         client.Call(2, OpCode.GetData, "/read").Ask(3, OpCode.Delete, "/release").Call(4, OpCode.SetData, "/second");
@@ -19,7 +19,7 @@ public class RequestTimeoutTests
     }
 
     [Fact]
-    public void A_read_that_times_out_takes_no_write_with_it()
+    public void The_timeout_of_a_read_does_not_fail_later_writes()
     {
         var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.GetData).Advance(20).Call(2, OpCode.Create, "/write");
         Assert.Equal(["done 1: GetData NotExecuted OperationTimeout"], Done(client.Advance(10)));
@@ -37,7 +37,7 @@ public class RequestTimeoutTests
     }
 
     [Fact]
-    public void Writes_that_waited_in_the_host_leave_no_gap()
+    public void A_write_that_timed_out_in_the_host_queue_also_fails_the_writes_queued_after_it()
     {
         var client = new ScriptedClient().Attached();
         client.Call(1, OpCode.Create, "/late", secondsAgo: 30).Call(2, OpCode.Create, "/behind", secondsAgo: 1);
@@ -45,7 +45,7 @@ public class RequestTimeoutTests
     }
 
     [Fact]
-    public void An_identity_that_times_out_is_not_sent_and_neither_are_the_writes_that_need_it()
+    public void An_auth_request_that_times_out_is_not_sent_and_neither_are_the_writes_after_it()
     {
         var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.Auth).Advance(20).Call(2, OpCode.Create);
         Assert.Equal(2, Done(client.Advance(10)).Length);

@@ -108,7 +108,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void After_a_server_that_opens_no_session_another_is_tried()
+    public void The_client_tries_another_server_if_one_refuses_to_open_a_session()
     {
         var client = new ScriptedClient(new() { Servers = 2 });
         client.Tick();

@@ -45,7 +45,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void A_suspect_goes_after_its_time_although_calls_succeed()
+    public void A_suspect_is_removed_after_SuspectTimeout_even_if_calls_succeed()
     {
         List("a");
         List("");
@@ -68,7 +68,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void A_suspect_goes_when_another_instance_has_its_address_and_one_that_drains_is_none()
+    public void A_suspect_is_removed_when_its_address_is_reused_and_a_draining_instance_never_becomes_a_suspect()
     {
         List("abcde");
         List([Instance('a') with { Status = ServiceStatus.Draining }]);
@@ -82,7 +82,8 @@ public sealed class CallerTests
     [Theory]
     [InlineData("c", "ac")]
     [InlineData("", "ab")]
-    public void An_old_list_leaves_as_suspects_only_those_that_have_answered_unless_none_is_registered(string listed, string called)
+    public void Instances_from_an_unconfirmed_list_stay_as_suspects_only_if_they_have_answered_or_none_is_registered(
+        string listed, string called)
     {
         _table.Update([Instance('a'), Instance('b')], isConfirmed: false, _now);
         Call('a', CallOutcome.Succeeded);
@@ -99,7 +100,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void An_ejected_instance_gets_one_trial_after_a_time_that_grows()
+    public void An_ejected_instance_gets_one_trial_call_after_a_growing_backoff()
     {
         List("ab");
         var hanging = Enumerable.Range(0, 10).Select(_ => Begin('a')).ToList();

@@ -37,7 +37,7 @@ public class BackupTests
 
     [Theory]
     [InlineData(FormatVersion.Newest), InlineData(FormatVersion.ForTests)]
-    public void A_backup_and_its_restored_folder_have_the_committed_format_and_the_new_ensemble_has_the_newest(uint format)
+    public void Backup_and_restore_keep_the_committed_format_version_and_the_new_cluster_uses_the_newest(uint format)
     {
         var disks = Disks(1);
         Start(disks).Dispose();
@@ -253,7 +253,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void A_snapshot_stays_until_it_has_been_copied_despite_later_ones()
+    public void The_snapshot_of_a_backup_is_kept_until_it_is_copied_even_if_newer_snapshots_exist()
     {
         MemoryDisk[] disks = [new()];
         using var server = Start(disks);
@@ -290,7 +290,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void A_truncated_or_changed_backup_is_refused_with_the_place()
+    public void A_truncated_or_corrupt_backup_is_rejected_with_the_offset()
     {
         var backup = Populated();
         Gen.Int[0, backup.Length - 1].Select(Gen.Byte[1, 255]).Sample((at, change) =>

@@ -31,7 +31,7 @@ public class InspectionTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void The_export_of_an_only_member_is_complete_unless_its_folder_is_an_older_copy(bool isOutdated)
+    public void The_export_of_a_sole_member_is_complete_unless_its_disk_is_outdated(bool isOutdated)
     {
         var folder = new StorageHarness(SoloWorld.Serving().Disk).Restarted();
         folder.Superblock.Write(folder.Superblock.State with { IsOutdated = isOutdated }, folder.Effects);

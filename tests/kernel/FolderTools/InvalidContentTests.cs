@@ -72,7 +72,7 @@ public class InvalidContentTests
     }
 
     [Fact]
-    public void A_backup_is_read_without_the_dead_locks_that_an_earlier_build_has_imported()
+    public void Reading_a_backup_drops_orphaned_lock_znodes_that_an_earlier_build_imported()
     {
         var world = Populated();
         var lockNode = new Znode { Parent = Tree.Root, Owner = unchecked((long)0xffa2_f0c5_d123_0001) };
@@ -83,7 +83,7 @@ public class InvalidContentTests
     }
 
     [Fact]
-    public void A_backup_at_the_last_index_is_refused()
+    public void A_backup_at_the_maximum_log_index_is_rejected()
     {
         var machine = new Machine(hashKey: 1);
         machine.MoveTo(new(LogIndex.Max, new(1), default), Zxid.Zero);

@@ -24,7 +24,7 @@ public sealed class LockHoldersTests
     }
 
     [Fact]
-    public void Whoever_has_created_a_single_ephemeral_leads()
+    public void The_creator_of_a_single_ephemeral_znode_is_reported_as_the_leader()
     {
         var holders = LockHolders.Of("/q/controller",
         [
@@ -35,7 +35,7 @@ public sealed class LockHoldersTests
     }
 
     [Fact]
-    public void Members_and_persistent_znodes_hold_nothing() => Assert.Empty(LockHolders.Of("/q",
+    public void Group_membership_znodes_and_persistent_znodes_are_not_lock_holders() => Assert.Empty(LockHolders.Of("/q",
     [
         Event(HistoryEventKind.Created, 1, "1"), Event(HistoryEventKind.Created, 2, "host,16020,1766742579123"),
         Event(HistoryEventKind.Created, 3, "qn-0000000000") with { Owner = SessionId.None },

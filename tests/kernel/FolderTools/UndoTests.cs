@@ -34,7 +34,7 @@ public sealed class UndoTests
     });
 
     [Fact]
-    public void A_backup_at_any_zxid_has_the_state_of_then_and_restores_beyond_every_later_term() =>
+    public void A_backup_at_any_zxid_has_the_state_at_that_zxid_and_restores_with_a_term_above_all_later_terms() =>
         Gen.Select(Gen.Int[0, 7].Array[1, 14], Gen.Int[0, 1000]).Sample(static (steps, choice) =>
         {
             var world = SoloWorld.Serving(new() { SnapshotsKept = 15 }, Small);
@@ -82,7 +82,7 @@ public sealed class UndoTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Corruption_before_a_snapshot_or_after_the_zxid_does_not_matter(bool hasOlderSnapshot)
+    public void A_point_in_time_backup_ignores_corruption_before_its_snapshot_or_after_its_zxid(bool hasOlderSnapshot)
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -108,7 +108,7 @@ public sealed class UndoTests
     }
 
     [Fact]
-    public void The_history_of_a_subtree_begins_without_the_znodes_beside_it()
+    public void The_history_of_a_subtree_excludes_its_siblings()
     {
         var world = SoloWorld.Serving();
         world.Client().Create("/before").Create("/a").Create("/a/child").Create("/after").SendAll();

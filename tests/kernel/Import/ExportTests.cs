@@ -57,7 +57,7 @@ public class ExportTests
     }
 
     [Fact]
-    public void Clients_that_stay_at_Quorate_after_the_export_have_seen_no_later_zxid()
+    public void The_zxid_of_an_export_is_above_the_zxids_that_Quorate_issues_after_it()
     {
         MemoryDisk[] disks = [new(), new(), new()];
         var time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_700));
@@ -125,7 +125,7 @@ public class ExportTests
     }
 
     [Fact]
-    public void A_state_without_further_epochs_is_refused()
+    public void An_export_is_rejected_if_epochs_would_run_out()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();

@@ -32,7 +32,7 @@ public sealed class GapTests
     }
 
     [Fact]
-    public void A_log_without_its_end_is_named_unless_an_epoch_ended_with_it()
+    public void A_truncated_log_is_reported_as_a_gap_unless_it_is_the_last_of_its_epoch()
     {
         var cut = Log(6, 9)[..^80];   // the padding, and a part of the last record
         Vectors.Says("0x9 to 0x9", Import(("snapshot.0", Snapshot()), ("log.1", Log(1, 5)), ("log.6", cut), ("log.a", Log(10, 12))).Error);
@@ -42,7 +42,7 @@ public sealed class GapTests
     }
 
     [Fact]
-    public void A_zxid_that_ZooKeeper_skipped_within_a_log_is_no_gap()
+    public void A_zxid_that_ZooKeeper_skipped_within_a_log_is_not_a_gap()
     {
         var log = new LogFile().Create(1, "/a", 1).Create(3, "/b", 2).Bytes();
         Assert.Null(Import(("snapshot.0", Snapshot()), ("log.1", log)).Error);
@@ -98,7 +98,7 @@ public sealed class GapTests
     }
 
     [Fact]
-    public void Identities_that_no_client_can_prove_here_are_counted_and_named()
+    public void Import_lists_ACL_identities_that_no_client_can_authenticate_as()
     {
         var log = new LogFile()
             .Create(1, "/brokers", 1, acl: "sasl").Create(2, "/brokers/ids", 1, acl: "sasl").Create(3, "/open", 2).Bytes();
@@ -117,7 +117,7 @@ public sealed class GapTests
     [InlineData("ip", "world", "ip", "/a")]
     [InlineData("world", "ip", "ip", null)]
     [InlineData("world", "world", "world", null)]
-    public void Each_ancestor_is_named_that_the_users_of_a_znode_may_not_read(string top, string middle, string bottom, string? named)
+    public void Import_lists_ancestors_that_a_znodes_users_cannot_read(string top, string middle, string bottom, string? named)
     {
         var log = new LogFile().Create(1, "/a", 1, acl: top).Create(2, "/a/b", 1, acl: middle).Create(3, "/a/b/c", 1, acl: bottom).Bytes();
         var import = new FolderImport(["snapshot.0"], ["log.1"], new());
@@ -128,7 +128,7 @@ public sealed class GapTests
     }
 
     [Fact]
-    public void Each_limit_that_the_data_exceed_is_named_with_its_key()
+    public void Import_reports_each_exceeded_limit_with_its_configuration_key()
     {
         var limits = new Limits { Znodes = 6, DataBytes = 10, PathDepth = 2, EphemeralsPerSession = 1, StateBytes = 1, ListBytes = 20 };
         var import = new FolderImport(["snapshot.0"], ["log.1"], new() { Limits = limits });
@@ -149,7 +149,7 @@ public sealed class GapTests
     [InlineData(1_048_551, null)]
     [InlineData(1_048_552, "at least 1048576.")]
     [InlineData(2_000_000, "at least 2000024.")]
-    public void A_znode_that_no_request_of_the_default_size_can_write_is_named(int bytes, string? advice)
+    public void Import_warns_about_a_znode_that_exceeds_the_default_request_size(int bytes, string? advice)
     {
         var import = new FolderImport(["snapshot.0"], ["log.1"], new());
         import.Give(Snapshot());

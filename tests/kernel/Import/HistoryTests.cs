@@ -35,14 +35,14 @@ public sealed class HistoryTests
     }
 
     [Fact]
-    public void Members_with_logs_of_different_ranges_belong_together()
+    public void Logs_that_cover_different_zxid_ranges_do_not_conflict()
     {
         Assert.Null(History(1, (1, 9)).FirstConflict(History(1, (4, 12))));
         Assert.Null(History(1, (1, 3)).FirstConflict(History(1, (7, 12))));
     }
 
     [Fact]
-    public void Two_transactions_with_the_same_zxid_belong_to_two_ensembles()
+    public void Different_transactions_with_the_same_zxid_are_a_conflict()
     {
         var other = History(new LogFile().SetData(1, "/", "x", 1)
             .Txn(2, OpCode.Delete, static writer => writer.Buffer("/a"u8), session: 5));

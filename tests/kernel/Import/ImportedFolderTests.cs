@@ -47,7 +47,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void A_znode_whose_acl_is_lost_is_closed_until_the_superuser_repairs_it()
+    public void A_znode_whose_acl_is_lost_is_inaccessible_until_the_superuser_repairs_it()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();

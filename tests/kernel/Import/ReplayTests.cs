@@ -132,7 +132,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Changing_a_missing_znode_is_no_error()
+    public void Changing_a_missing_znode_is_not_an_error()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -182,7 +182,7 @@ public class ReplayTests
     [Theory]
     [InlineData(OpCode.GetData)]   // no transaction has this type
     [InlineData(OpCode.Delete)]    // the record is longer than that of a delete
-    public void A_multi_with_an_unreadable_part_is_not_imported_without_it(OpCode type)
+    public void A_multi_with_an_unreadable_operation_fails_the_import(OpCode type)
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -191,7 +191,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_multi_changes_everything_at_one_time()
+    public void All_operations_of_a_multi_are_applied_at_its_zxid()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -216,7 +216,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_very_old_create_counts_the_parent_itself()
+    public void A_legacy_create_without_a_parent_cversion_increments_the_cversion()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes(rootCversion: 4);

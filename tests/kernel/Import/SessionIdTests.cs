@@ -31,7 +31,7 @@ public sealed class SessionIdTests
         Vectors.Says("session 0xff00001234560001", Import(Ambiguous, Lock(Ambiguous)).Error);
 
     [Fact]
-    public void A_follower_does_not_pass_such_a_session_on()
+    public void Tailing_is_interrupted_by_a_session_whose_id_is_also_a_ttl()
     {
         var tail = new ZooKeeperTail(Zxid.Zero, known: null, largest: 1000);
         tail.Begin(new([], ["log.1"]), hasEnded: false);

@@ -19,11 +19,11 @@ public class TailTests
             .Select(Gen.Int[0, 600]).Array[1, 30];
 
     [Fact]
-    public void A_follower_ends_with_the_state_of_its_ZooKeeper_whatever_that_does() =>
+    public void Tailing_ends_with_the_state_of_ZooKeeper_after_any_sequence_of_its_file_changes() =>
         Steps(Step.ReceiveSnapshot).Sample(static steps => Follow(steps), iter: 150);
 
     [Fact]
-    public void A_received_snapshot_that_is_purged_before_the_follower_looks_starts_the_import_again() => Assert.Equal(1, Follow([
+    public void The_import_restarts_if_a_received_snapshot_is_purged_before_it_is_noticed() => Assert.Equal(1, Follow([
         (Step.Write, 0), (Step.Write, 8), (Step.Read, 0), (Step.ReceiveSnapshot, 1), (Step.Write, 16), (Step.Snapshot, 0), (Step.Purge, 0),
     ]));
 
@@ -49,7 +49,7 @@ public class TailTests
     }
 
     [Fact]
-    public void A_corrupt_record_is_an_error_once_ZooKeeper_has_ended()
+    public void A_corrupt_record_is_an_error_once_ZooKeeper_has_stopped()
     {
         var tail = TailOf(new ZooKeeperMember().Import(0));
         var log = new LogFile().Create(1, "/a", 1).Create(2, "/b", 2).Bytes();

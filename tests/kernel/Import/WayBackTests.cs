@@ -13,7 +13,7 @@ public class WayBackTests
     private static readonly long Start = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
     [Fact]
-    public void Only_sessions_of_a_rollback_window_get_the_password_of_ZooKeeper_and_are_counted_until_they_end() =>
+    public void Only_sessions_opened_in_the_rollback_window_get_ZooKeeper_passwords_and_are_counted_as_guessable() =>
         Gen.Select(Gen.Bool, Gen.Int[1, 4]).Sample(static (hasRollbackWindow, count) =>
         {
             using var trio = new MemoryTrio(settings: hasRollbackWindow ? new() { RollbackWindowEnd = new(Start + 10_000) } : new());

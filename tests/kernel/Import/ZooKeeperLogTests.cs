@@ -56,7 +56,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void A_file_of_another_kind_is_no_log()
+    public void A_file_with_the_wrong_magic_or_version_is_rejected()
     {
         var log = new ZooKeeperLog("log.1", "#!/bin/sh\necho this is not a log at all\n"u8.ToArray());
         Assert.False(log.MoveNext());
@@ -85,7 +85,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void Only_a_last_end_mark_that_became_zero_looks_like_a_torn_record()
+    public void A_last_record_whose_end_marker_is_zeroed_counts_as_torn()
     {
         var bytes = Vectors.Bytes("log.1");
         bytes[Ends(bytes)[^1] - 1] = 0;

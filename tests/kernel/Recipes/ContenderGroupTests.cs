@@ -39,7 +39,7 @@ public sealed class ContenderGroupTests
     /// Most contenders share a local queue, as the contenders of one session do. Some give up, and some lose their znodes.
     /// </summary>
     [Fact]
-    public void Contenders_that_save_lists_overtake_nobody_and_all_get_their_turn()
+    public void Contenders_that_skip_listing_the_queue_overtake_nobody_and_all_get_their_turn()
     {
         LockMode[] kinds = [LockMode.Lock(), LockMode.Lock(), LockMode.Write(), LockMode.Read(), LockMode.Semaphore(2)];
         var mode = Gen.Int[0, kinds.Length - 1].Select(kind => kinds[kind]);

@@ -11,7 +11,7 @@ namespace Quorate.Tests.Recipes;
 public sealed class ContenderTableTests
 {
     [Fact]
-    public void The_table_finds_the_ticks_that_a_look_at_each_contender_finds() =>
+    public void The_table_finds_the_same_due_contenders_as_a_linear_scan() =>
         Gen.Select(Gen.Select(Gen.Int[0, 4], Gen.Int[101, 109]).Array[1, 20], Gen.Int[100, 110], Gen.Int[100, 110])
             .Sample(static (plans, now, fence) =>
             {
@@ -54,7 +54,7 @@ public sealed class ContenderTableTests
     }
 
     [Fact]
-    public void Contenders_share_what_they_know_of_a_path_until_the_last_is_over()
+    public void Contenders_on_one_path_share_a_local_queue_until_the_last_finishes()
     {
         var table = new ContenderTable<Contender>();
         ScriptedContender[] pair = [new(), new()];

@@ -135,7 +135,7 @@ public sealed class ContenderTests
     [InlineData("-2147483648", "-2147483647")]
     [InlineData("0000000000", "-000000001")]
     [InlineData("0000000005", "0000000005")]
-    public void Where_numbers_tell_no_order_the_czxid_decides(string ownNumber, string otherNumber)
+    public void The_czxid_orders_contenders_whose_sequence_numbers_are_equal_or_have_overflowed(string ownNumber, string otherNumber)
     {
         var (own, earlier, later) = ($"~lock-{ownNumber}", $"earlier-lock-{otherNumber}", $"later-lock-{otherNumber}");
         var scripted = new ScriptedContender();
@@ -151,7 +151,7 @@ public sealed class ContenderTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void At_the_end_of_the_counter_the_first_of_a_crowd_needs_few_lists(int permits)
+    public void After_the_sequence_counter_overflows_the_first_of_many_contenders_needs_few_listings(int permits)
     {
         var marker = $"of{permits}-lease-2147483647";
         string[] queue = [$"~{marker}", .. Enumerable.Range(0, 500).Select(i => $"later{i}-{marker}")];
@@ -167,7 +167,8 @@ public sealed class ContenderTests
     [InlineData("a-lock-2147483647", "~lock-2147483647", "b-lock-2147483647")]
     [InlineData("a-lock-2147483647", "~lock--2147483648", "b-lock--2147483647")]
     [InlineData("a-lock--2147483648", "~lock--2147483647", "b-lock--2147483646")]
-    public void At_the_end_of_the_counter_a_contender_reads_its_likely_predecessor_first(string earlier, string own, string later)
+    public void After_the_sequence_counter_overflows_a_contender_reads_its_likely_predecessor_first(
+        string earlier, string own, string later)
     {
         var scripted = new ScriptedContender();
         scripted.Created(own).Read(0x77).TakeOutput();
@@ -305,7 +306,7 @@ public sealed class ContenderTests
     [Theory]
     [InlineData(ErrorCode.Ok)]
     [InlineData(ErrorCode.NoAuth)]
-    public void Parents_are_created_with_room_for_a_single_request(ErrorCode first)
+    public void Creating_parents_makes_progress_when_all_but_one_request_is_throttled(ErrorCode first)
     {
         var scripted = new ScriptedContender(path: "/a/b");
         scripted.Answer(OpCode.Create, ErrorCode.NoNode).Answer(OpCode.CreateContainer, first)
@@ -315,7 +316,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_lost_create_of_a_parent_is_repeated_although_the_znode_above_it_may_not_be_created()
+    public void A_lost_create_of_a_parent_is_retried_even_if_creating_its_ancestor_failed_with_NoAuth()
     {
         var scripted = new ScriptedContender(path: "/a/b");
         scripted.Answer(OpCode.Create, ErrorCode.NoNode).Answer(OpCode.CreateContainer, ErrorCode.NoAuth)
@@ -333,7 +334,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_search_needs_room_for_a_single_request()
+    public void The_search_for_a_lost_create_retries_a_throttled_listing_without_another_sync()
     {
         var scripted = new ScriptedContender().Break().Become(SessionState.Connected);
         scripted.Done(OpCode.GetChildren, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).Answer(OpCode.Sync).TakeOutput();
@@ -341,7 +342,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_search_whose_sync_was_throttled_is_repeated()
+    public void The_search_for_a_lost_create_restarts_if_its_sync_was_throttled()
     {
         var scripted = new ScriptedContender().Break().Become(SessionState.Connected);
         scripted.Done(OpCode.Sync, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).TakeOutput();
@@ -361,7 +362,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_timeout_ends_the_wait_at_its_instant_and_never_an_acquired_lock()
+    public void A_wait_timeout_fires_on_time_and_does_not_affect_an_acquired_lock()
     {
         var scripted = ScriptedContender.Waiting(waitUntil: ScriptedContender.At(103));
         Assert.Equal(ScriptedContender.At(103), scripted.Contender.DueAt(scripted.FenceAt));

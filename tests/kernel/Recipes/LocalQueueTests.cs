@@ -13,7 +13,7 @@ public sealed class LocalQueueTests
     private const string Own = "~lock-0000000004";
 
     [Fact]
-    public void The_successor_of_a_holder_checks_its_own_znode_in_place_of_a_list()
+    public void The_successor_of_a_local_holder_checks_its_own_znode_instead_of_listing_the_queue()
     {
         var (next, ahead) = Behind(ScriptedContender.Leading());
         next.Read(0x77).TakeOutput();
@@ -38,14 +38,14 @@ public sealed class LocalQueueTests
 
     /// <summary>The path may have been deleted and created again, so that another client has the holder's number.</summary>
     [Fact]
-    public void A_holder_that_was_never_seen_beside_the_own_znode_proves_nothing()
+    public void A_successor_lists_the_queue_if_it_never_saw_the_holder_coexist_with_its_own_znode()
     {
         var (next, ahead) = Behind(ScriptedContender.Leading());
         Assert.Equal("GetChildren /q", next.Event(ahead).TakeOutput());
     }
 
     [Fact]
-    public void A_try_without_waiting_fails_only_when_a_server_has_shown_the_holder()
+    public void A_lock_attempt_without_waiting_fails_only_after_a_server_confirms_the_holder()
     {
         var (next, _) = Behind(ScriptedContender.Leading(), waitUntil: ScriptedContender.At(100));
         Assert.Equal($"Ended TimedOut; Delete /q/{Own}", next.Read(0x77).TakeOutput());

@@ -161,7 +161,7 @@ public class RegistrationTests
     }
 
     [Fact]
-    public void After_any_events_the_znode_has_the_newest_data_and_gets_the_last_before_it_is_deleted() =>
+    public void After_any_events_the_znode_has_the_latest_data_and_a_pending_update_is_written_before_the_release() =>
         Gen.Int[-2, 9].Where(static what => what is not (1 or 2)).Array[0, 40].Sample(events =>
         {
             var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
@@ -180,7 +180,7 @@ public class RegistrationTests
         });
 
     [Fact]
-    public void Refused_data_end_no_registration()
+    public void A_rejected_data_update_does_not_end_the_registration()
     {
         var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
         Run(registration, node);

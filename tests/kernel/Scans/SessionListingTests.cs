@@ -28,7 +28,7 @@ public sealed class SessionListingTests
     }
 
     [Fact]
-    public void Each_order_puts_its_culprit_first()
+    public void Each_sort_order_lists_the_heaviest_session_first()
     {
         var watcher = First(SessionOrder.Watches);
         Assert.Equal((IdOf(_watcher), 5), (watcher.Id, watcher.Watches));
@@ -52,7 +52,7 @@ public sealed class SessionListingTests
     }
 
     [Fact]
-    public void Many_sessions_take_several_portions()
+    public void A_scan_of_many_sessions_takes_several_steps()
     {
         var world = new FrontWorld();
         for (var id = 1; id <= SessionScan.RowsPerPortion + 1; id++)
@@ -64,15 +64,15 @@ public sealed class SessionListingTests
     }
 
     [Fact]
-    public void A_list_of_watches_that_is_cut_has_the_session_with_the_most() =>
+    public void A_truncated_wchc_listing_includes_the_session_with_the_most_watches() =>
         Assert.Contains($"{IdOf(_watcher)}\n\t/w", CutAnswer("wchc"u8), StringComparison.Ordinal);
 
     [Fact]
-    public void That_session_leaves_room_for_the_others() =>
+    public void The_session_with_the_most_watches_does_not_crowd_others_out_of_a_truncated_listing() =>
         Assert.Contains("\t/w\n", CutAnswer("wchc"u8, lines: 4), StringComparison.Ordinal);
 
     [Fact]
-    public void A_list_of_ephemerals_that_is_cut_has_the_session_with_the_most() =>
+    public void A_truncated_dump_includes_the_session_with_the_most_ephemerals() =>
         Assert.Contains($"{IdOf(_owner)}:\n\t/e0", CutAnswer("dump"u8), StringComparison.Ordinal);
 
     [Fact]

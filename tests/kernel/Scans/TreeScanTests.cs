@@ -9,7 +9,7 @@ namespace Quorate.Tests.Scans;
 public sealed class TreeScanTests
 {
     [Fact]
-    public void A_znode_that_outlasts_a_scan_is_visited_and_none_twice() => Gen.ULong.Sample(seed =>
+    public void A_scan_visits_each_znode_that_exists_throughout_and_visits_none_twice() => Gen.ULong.Sample(seed =>
     {
         var changing = new ChangingTree(seed);
         var before = changing.Znodes;
@@ -21,7 +21,7 @@ public sealed class TreeScanTests
     }, iter: 500);
 
     [Fact]
-    public void The_ranking_has_the_largest_sums_of_what_the_caller_may_see() =>
+    public void The_largest_subtrees_are_ranked_by_the_znodes_that_the_caller_may_see() =>
         Gen.Select(Gen.ULong, Gen.Bool, Gen.Enum<SubtreeOrder>(), Gen.Int[1, 50]).Sample((seed, seesAll, order, count) =>
         {
             var changing = new ChangingTree(seed);
@@ -42,7 +42,7 @@ public sealed class TreeScanTests
         });
 
     [Fact]
-    public void A_large_tree_takes_many_portions_and_no_memory_for_each_znode()
+    public void A_large_tree_is_scanned_incrementally_without_allocating_per_znode()
     {
         const int Znodes = 100_000;
         var tree = new Tree(1);

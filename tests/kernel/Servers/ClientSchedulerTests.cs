@@ -12,7 +12,7 @@ public sealed class ClientSchedulerTests
     private enum Step { Send, Batch, Reply, Congest, Drain, Hold, Release, Close, End }
 
     [Fact]
-    public void Frames_arrive_in_order_and_only_when_they_may_and_none_is_left_behind() =>
+    public void Frames_are_delivered_in_order_and_completely_but_never_while_throttled_or_closed() =>
         Gen.Select(Gen.Int[0, 3], Gen.Frequency((4, Gen.Const(Step.Send)), (4, Gen.Const(Step.Batch)), (12, Gen.Enum<Step>())),
             Gen.Int[1, 80]).Array[0, 60].Sample(static steps =>
         {
@@ -40,7 +40,7 @@ public sealed class ClientSchedulerTests
 
     [Theory]
     [InlineData(1 << 20, 5), InlineData(16 << 20, 9), InlineData(1 << 30, 32)]
-    public void A_turn_of_large_frames_takes_a_small_part_of_the_budget(long clientBytes, int frames)
+    public void The_number_of_large_frames_per_turn_scales_with_the_client_memory_budget(long clientBytes, int frames)
     {
         var host = new Host(1, new() { ClientBytes = clientBytes });
         var writer = host.Connections[0];
@@ -53,7 +53,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void A_full_batch_is_followed_by_the_connections_that_had_no_turn()
+    public void Connections_skipped_by_a_full_batch_are_served_in_the_next()
     {
         var host = new Host(20);
         foreach (var connection in host.Connections)
@@ -70,7 +70,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void The_end_of_a_held_connection_is_delivered_when_the_server_closes_it()
+    public void The_disconnect_of_a_throttled_connection_is_delivered_when_the_server_closes_it()
     {
         var host = new Host(1);
         foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Reply, Step.Hold, Step.End, Step.Batch, Step.Close, Step.Batch])
@@ -79,7 +79,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void The_end_of_a_held_connection_with_unread_replies_is_delivered_at_once()
+    public void The_disconnect_of_a_throttled_connection_with_unread_replies_is_delivered_immediately()
     {
         var host = new Host(1);
         foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Congest, Step.Hold, Step.End, Step.Batch])
@@ -88,7 +88,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void A_held_connection_that_is_being_closed_is_read_again_when_its_replies_are_gone()
+    public void Reading_resumes_on_a_throttled_closing_connection_once_its_replies_are_drained()
     {
         var host = new Host(1);
         foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Congest, Step.Hold, Step.Close, Step.Drain])
@@ -97,7 +97,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void The_end_of_a_client_that_gave_up_its_handshake_does_not_wait_for_room_in_the_log()
+    public void A_disconnect_during_the_handshake_is_delivered_even_while_the_connection_is_throttled()
     {
         var host = new Host(1);
         foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Hold, Step.End, Step.Batch])
@@ -107,7 +107,8 @@ public sealed class ClientSchedulerTests
 
     [Theory]
     [InlineData(false, 0, 0), InlineData(true, 0, 0), InlineData(true, 1, 2)]
-    public void A_ConnectRequest_is_dropped_if_only_the_end_follows_it(bool isEndUnread, int requests, int delivered)
+    public void A_ConnectRequest_is_dropped_if_the_client_disconnects_without_sending_a_request(
+        bool isEndUnread, int requests, int delivered)
     {
         var host = new Host(1);
         var connection = host.Connections[0];
@@ -125,7 +126,7 @@ public sealed class ClientSchedulerTests
 
     [Theory]
     [InlineData(20), InlineData(5000), InlineData(100_000)]
-    public void Watches_behind_an_abandoned_ConnectRequest_are_dropped_with_it(int bytes)
+    public void SetWatches_frames_after_an_abandoned_ConnectRequest_are_dropped_with_it(int bytes)
     {
         var host = new Host(1);
         var connection = host.Connections[0];
@@ -173,7 +174,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void An_abandoned_ConnectRequest_does_not_wait_for_an_end_that_the_host_will_not_read()
+    public void An_abandoned_ConnectRequest_is_reported_as_handled_without_waiting_for_an_unread_EOF()
     {
         var host = new Host(1);
         var connection = host.Connections[0];

@@ -55,7 +55,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void The_times_of_znodes_wait_for_a_clock_that_is_set_back_by_up_to_twenty_minutes()
+    public void Znode_times_do_not_go_backward_when_the_clock_is_set_back_by_up_to_twenty_minutes()
     {
         var world = SoloWorld.Serving();
         world.Client().Create("/first").Call();
@@ -65,7 +65,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void Wrong_clocks_and_restarts_end_no_TTL_early_and_leave_no_lasting_harm()
+    public void TTL_znodes_never_expire_early_under_wrong_clocks_and_restarts_and_expire_after_the_clock_is_corrected()
     {
         int[] errors = [0, 0, 1, -1, 24 * 365, -24 * 365];
         var hours = Gen.Int[0, errors.Length - 1].Select(index => errors[index]);
@@ -108,7 +108,8 @@ public sealed class ClockTests
     [InlineData(-24 * 365, 7200, 0)]
     [InlineData(-1, 7200, 1)]
     [InlineData(-1, 3600, 2)]
-    public void A_long_TTL_that_begins_under_a_clock_that_is_behind_outlasts_the_correction(int hours, int ttl, int restarts)
+    public void A_long_TTL_created_while_the_clock_is_behind_does_not_expire_early_when_the_clock_is_corrected(
+        int hours, int ttl, int restarts)
     {
         var world = SoloWorld.Serving();
         world.SetWallClock(TimeSpan.FromHours(hours));

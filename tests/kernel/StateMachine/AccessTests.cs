@@ -143,7 +143,7 @@ public class AccessTests
         Assert.Equal(matches, Allows([(31, "ip", id)], Permissions.Read, AclBytes.Identities(("ip", client))));
 
     [Fact]
-    public void The_result_is_that_of_a_simple_evaluation()
+    public void Access_checks_agree_with_a_naive_reference_implementation()
     {
         var permissions = Gen.Int[0, 31];
         var scheme = Gen.OneOf("world", "digest", "ip", "x509", "super");
@@ -177,7 +177,7 @@ public class AccessTests
 
     /// <summary>Results for long ACLs are cached. A change of the identities, the ACL or the tree invalidates them.</summary>
     [Fact]
-    public void The_remembered_result_of_a_long_list_is_not_used_for_another_question()
+    public void The_cached_result_for_a_long_ACL_is_not_reused_for_another_identity_permission_or_ACL()
     {
         var access = new Access();
         var others = Enumerable.Range(0, 100).Select(static i => (31, (string?)"digest", (string?)$"user{i}:x"));
@@ -200,7 +200,7 @@ public class AccessTests
 
     /// <summary>Long lists are checked by their index, short ones entry by entry.</summary>
     [Fact]
-    public void A_long_list_grants_what_its_entries_grant_one_by_one()
+    public void An_indexed_long_ACL_grants_the_same_access_as_its_individual_entries()
     {
         (string, string)[] names =
         [

@@ -135,7 +135,7 @@ public class AclRulesTests
     }
 
     [Fact]
-    public void The_stored_list_is_that_of_a_simple_implementation()
+    public void ACL_validation_and_expansion_agree_with_a_naive_reference_implementation()
     {
         var scheme = Gen.OneOf("world", "auth", "digest", "ip");
         var id = Gen.OneOf("anyone", "a:b", "c:d", "127.0.0.1");

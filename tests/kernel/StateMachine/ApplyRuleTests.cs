@@ -21,7 +21,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void A_write_that_precedes_an_earlier_one_is_skipped_without_a_zxid()
+    public void A_write_after_a_gap_in_the_sequence_numbers_is_skipped_without_a_zxid()
     {
         var session = _driver.OpenSession();
         var before = _driver.Machine.Zxid;
@@ -99,7 +99,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void An_opening_entry_restarts_the_counter_in_its_epoch()
+    public void The_first_entry_of_a_term_resets_the_zxid_counter()
     {
         _driver.OpenSession();
         _driver.Apply(new() { Kind = CommandKind.NoOp }, new Term(7));

@@ -25,7 +25,8 @@ public sealed class BootstrapTermTests
     }
 
     [Fact]
-    public void The_term_is_never_older_than_that_of_the_folder() => Assert.Equal(new(50_000), At(Begin.AddDays(1), least: 50_000));
+    public void The_bootstrap_term_is_never_below_the_term_in_the_data_directory() =>
+        Assert.Equal(new(50_000), At(Begin.AddDays(1), least: 50_000));
 
     [Fact]
     public void Two_ensembles_with_the_same_term_have_different_zxids()

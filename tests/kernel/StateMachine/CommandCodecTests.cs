@@ -10,7 +10,7 @@ public class CommandCodecTests
     [Theory]
     [InlineData("")]
     [InlineData("a decision")]
-    public void A_command_without_its_decision_has_the_bytes_that_its_origin_encoded(string decision)
+    public void Removing_the_reconfig_decision_from_a_command_restores_its_original_bytes(string decision)
     {
         var command = new Command
         {
@@ -29,7 +29,7 @@ public class CommandCodecTests
 
     [Theory]
     [InlineData(0, true), InlineData(1, false)]
-    public void A_command_cannot_be_applied_if_its_decision_ends_within_its_text(int missingBytes, bool canApply)
+    public void A_command_with_a_truncated_reconfig_decision_cannot_be_applied(int missingBytes, bool canApply)
     {
         var decision = new ReconfigDecision { Error = ErrorCode.Ok, Publishes = true, Text = "server.1=a:1:2;3"u8 }.Encode();
         var command = new Command { Kind = CommandKind.Write, Op = OpCode.Reconfig, ReconfigDecision = decision.AsSpan(..^missingBytes) };

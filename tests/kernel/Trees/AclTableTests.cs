@@ -11,7 +11,7 @@ public class AclTableTests
     public AclTableTests() => _table = new(_blobs, 1);
 
     [Fact]
-    public void Open_to_all_is_recognised_and_never_counted()
+    public void The_open_ACL_has_a_fixed_id_and_is_not_reference_counted()
     {
         Assert.Equal(AclTable.OpenToAll, _table.Intern(AclLists.Read(AclLists.Open)));
         _table.Release(AclTable.OpenToAll);

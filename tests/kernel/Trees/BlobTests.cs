@@ -60,7 +60,7 @@ public class BlobTests
     [InlineData(16385)]
     [InlineData(65537)]
     [InlineData(524289)]
-    public void Rounding_wastes_little(int length)
+    public void Rounding_blob_sizes_up_wastes_at_most_14_percent(int length)
     {
         var blobs = new Blobs();
         while (blobs.Bytes < 10 << 20)

@@ -70,7 +70,7 @@ public class CursorProperties
     }
 
     [Fact]
-    public void A_full_sink_stops_the_cursor_but_no_change()
+    public void A_full_sink_pauses_the_snapshot_cursor_but_not_writes()
     {
         var (tree, sink) = (new Tree(1), new RecordList { IsFull = true });
         tree.Create("/a", "old");
@@ -85,7 +85,7 @@ public class CursorProperties
     }
 
     [Fact]
-    public void Visits_to_free_slots_are_limited_too()
+    public void Skipping_free_slots_counts_towards_the_budget_of_Advance()
     {
         var (tree, sink) = (new Tree(1), new RecordList());
         for (var i = 0; i < 5000; i++)

@@ -17,7 +17,7 @@ public class DigestTests
             Assert.Equal((Hash64.Bytes(bytes, first), Hash64.Bytes(bytes, second)), Hash64.Pair(bytes, first, second)));
 
     [Fact]
-    public void The_product_for_older_processors_is_the_same()
+    public void The_fallback_multiplication_for_older_processors_gives_the_same_result()
     {
         var factors = Gen.OneOf<ulong>(Gen.ULong, Gen.ULong[0, 1], Gen.ULong[uint.MaxValue, 1ul << 32], Gen.Const(ulong.MaxValue));
         Gen.Select(factors, factors).Sample(

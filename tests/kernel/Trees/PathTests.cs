@@ -27,7 +27,7 @@ public class PathTests
     [InlineData("/v/a\\b")]
     [InlineData("/v/-")]
     [InlineData("/v/~")]
-    public void A_valid_path(string path) => Assert.True(Paths.IsValid(TreeExtensions.Bytes(path)));
+    public void A_valid_path_is_accepted(string path) => Assert.True(Paths.IsValid(TreeExtensions.Bytes(path)));
 
     [Theory]
     [InlineData("")]
@@ -55,7 +55,7 @@ public class PathTests
     [InlineData("/v/a\ufffd")]
     [InlineData("/v/a\uffff")]
     [InlineData("/v/😀")]
-    public void An_invalid_path(string path) => Assert.False(Paths.IsValid(TreeExtensions.Bytes(path)));
+    public void An_invalid_path_is_rejected(string path) => Assert.False(Paths.IsValid(TreeExtensions.Bytes(path)));
 
     [Theory]
     [InlineData(new byte[] { 0xff, 0xfe })]

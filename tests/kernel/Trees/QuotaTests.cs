@@ -59,7 +59,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void Only_figures_that_grow_are_checked()
+    public void A_hard_limit_is_checked_only_if_the_write_changes_that_usage()
     {
         Hard(count: -1, bytes: 1);
         Assert.True(Allows("/v/q", 0, 0));
@@ -135,7 +135,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void A_rollback_restores_the_figures()
+    public void A_rollback_restores_the_quota_usage()
     {
         Hard(count: 9, bytes: 99);
         _tree.Begin();
@@ -153,11 +153,12 @@ public class QuotaTests
     [InlineData("count=x,bytes=1e3,other=4", -1, -1, -1, -1)]
     [InlineData("", -1, -1, -1, -1)]
     [InlineData(",;=;,count=1", 1, -1, -1, -1)]
-    public void The_text_of_a_quota(string text, long count, long bytes, long countHard, long byteHard) =>
+    public void Quota_text_is_parsed_and_malformed_values_count_as_unset(
+        string text, long count, long bytes, long countHard, long byteHard) =>
         Assert.Equal(new QuotaValues(count, bytes, countHard, byteHard), QuotaValues.Parse(TreeExtensions.Bytes(text)));
 
     [Fact]
-    public void The_text_of_stats_has_room_for_any_number()
+    public void StatsLengthMax_fits_the_longest_quota_stats_text()
     {
         var text = new byte[QuotaValues.StatsLengthMax];
         Assert.Equal(text.Length, QuotaValues.WriteStats(text, long.MinValue, long.MinValue));

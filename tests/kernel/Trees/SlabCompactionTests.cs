@@ -9,7 +9,7 @@ public class SlabCompactionTests
     private const int ElementBytes = 40, ChunkSlots = 1024;
 
     [Fact]
-    public void Slots_keep_their_content_and_the_memory_follows_the_used_ones() =>
+    public void Compaction_keeps_slot_contents_and_shrinks_memory_to_the_live_slots() =>
         Gen.Select(Gen.Int[0, 30_000], Gen.Int[0, 100], Gen.Int).Array[1, 5].Sample(static rounds =>
         {
             var slab = new Slab<ChildList>();

@@ -5,7 +5,7 @@ namespace Quorate.Tests.Trees;
 public class TreeAgainstModel
 {
     [Fact]
-    public void Any_changes_and_transactions_leave_what_a_dictionary_would_have() =>
+    public void The_tree_matches_a_dictionary_model_after_any_changes_and_transactions() =>
         TreeOp.Gen.Array[1, 80].Sample(ops =>
         {
             var pair = new TreePair();

@@ -29,7 +29,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void The_root_has_two_names()
+    public void The_root_is_found_by_the_empty_path_and_by_a_slash()
     {
         Assert.Equal(Tree.Root, _tree.Find(""));
         Assert.Equal(Tree.Root, _tree.Find("/"));

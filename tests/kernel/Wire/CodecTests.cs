@@ -56,7 +56,7 @@ public class CodecTests
 
     [Theory]
     [MemberData(nameof(EachRecord))]
-    public void A_record_is_read_with_bytes_after_it_and_never_when_truncated(int which)
+    public void A_record_with_trailing_bytes_is_accepted_and_a_truncated_one_is_rejected(int which)
     {
         var (_, record, reads) = Records[which];
         Assert.True(reads(record));
@@ -67,7 +67,7 @@ public class CodecTests
 
     [Theory]
     [MemberData(nameof(EachRecord))]
-    public void No_bytes_make_a_reader_throw(int which)
+    public void Corrupt_bytes_never_make_a_reader_throw(int which)
     {
         var (_, record, reads) = Records[which];
         Gen.Select(Gen.Int[0, record.Length - 1], Gen.Byte).Array[1, 6].Sample(changes =>

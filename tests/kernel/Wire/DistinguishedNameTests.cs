@@ -15,7 +15,8 @@ public class DistinguishedNameTests
     [InlineData("2.5.4.3=client")]
     [InlineData("CN=")]
     [InlineData("CN=a=b")]
-    public void A_list_of_assignments_is_a_name(string text) => Assert.True(DistinguishedName.IsValid(Encoding.UTF8.GetBytes(text)));
+    public void A_well_formed_distinguished_name_is_accepted(string text) =>
+        Assert.True(DistinguishedName.IsValid(Encoding.UTF8.GetBytes(text)));
 
     [Theory]
     [InlineData("")]
@@ -27,5 +28,6 @@ public class DistinguishedNameTests
     [InlineData("C N=client")]
     [InlineData("O=\"Example, Inc")]
     [InlineData("O=Example\\")]
-    public void Other_text_is_refused(string text) => Assert.False(DistinguishedName.IsValid(Encoding.UTF8.GetBytes(text)));
+    public void A_malformed_distinguished_name_is_rejected(string text) =>
+        Assert.False(DistinguishedName.IsValid(Encoding.UTF8.GetBytes(text)));
 }

@@ -73,7 +73,7 @@ public class FrameSplitterTests
         Assert.Equal(FrameKind.NeedMore, new FrameSplitter(Max).Next(Encoding.ASCII.GetBytes(text), out _, out _, out _));
 
     [Fact]
-    public void An_unknown_word_and_a_later_known_one_are_lengths()
+    public void A_four_letter_word_that_is_unknown_or_not_first_is_rejected_as_a_bad_frame_length()
     {
         var splitter = new FrameSplitter(Max);
         Assert.Equal(FrameKind.Bad, splitter.Next("quit"u8, out _, out _, out _));

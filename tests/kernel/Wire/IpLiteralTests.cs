@@ -101,7 +101,7 @@ public class IpLiteralTests
     [InlineData("2001:db8::/32", 32)]
     [InlineData("::1/128", 128)]
     [InlineData("::ffff:10.0.0.0/104", 104)]
-    public void A_prefix_length_counts_bits_of_the_written_form(string text, int length)
+    public void Prefix_lengths_are_normalized_to_128_bit_addresses(string text, int length)
     {
         Assert.True(IpPrefix.TryParse(Encoding.UTF8.GetBytes(text), out var prefix));
         Assert.Equal(length, prefix.Length);
@@ -121,7 +121,7 @@ public class IpLiteralTests
     public void Invalid_prefixes_are_refused(string text) => Assert.False(IpPrefix.TryParse(Encoding.UTF8.GetBytes(text), out _));
 
     [Fact]
-    public void A_prefix_contains_the_addresses_that_a_comparison_of_bits_finds() =>
+    public void Prefix_matching_agrees_with_a_bitwise_comparison() =>
         Gen.Select(GenAny, GenAny, Gen.Int[0, 128], Gen.Bool).Sample((network, other, bits, near) =>
         {
             var width = network.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;

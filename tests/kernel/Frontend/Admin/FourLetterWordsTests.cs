@@ -18,7 +18,7 @@ public class FourLetterWordsTests
     };
 
     [Fact]
-    public void Words_without_figures_answer_like_ZooKeeper()
+    public void Ruok_isro_conf_envi_and_dirs_answer_like_ZooKeeper()
     {
         Assert.Equal("imok", Answer("ruok"));
         Assert.Equal("rw", Answer("isro"));
@@ -88,7 +88,7 @@ public class FourLetterWordsTests
     }
 
     [Fact]
-    public void Stat_lists_clients_by_number_before_the_figures() =>
+    public void Stat_lists_clients_in_connection_order_before_the_statistics() =>
         Assert.StartsWith("""
             Zookeeper version: 3.9.4-quorate, built on 2026-01-01
             Clients:
@@ -99,20 +99,20 @@ public class FourLetterWordsTests
             """.ReplaceLineEndings("\n"), Answer("stat"));
 
     [Fact]
-    public void Cons_shows_figures_of_a_session_only_if_there_is_one() =>
+    public void Cons_shows_session_statistics_only_for_connections_with_a_session() =>
         Assert.Equal(" /127.0.0.1:45446[1](queued=0,recved=10,sent=9,sid=0x100001d1ec20172,lop=GETC,est=1795364075363,to=10000,"
             + "lcxid=0x3,lzxid=0x741,lresp=2232365,llat=1,minlat=0,avglat=3,maxlat=14)\n"
             + " /127.0.0.1:45412[0](queued=2,recved=1,sent=0)\n\n", Answer("cons"));
 
     [Fact]
-    public void Crst_resets_the_figures_of_sessions()
+    public void Crst_resets_the_connection_statistics()
     {
         Assert.Equal("Connection stats reset.\n", Answer("crst"));
         Assert.Contains("sid=0x100001d1ec20172,lop=NA,est=1795364075363,to=10000,lzxid=0xffffffffffffffff,lresp=0,llat=0,", Answer("cons"));
     }
 
     [Fact]
-    public void Srst_resets_the_figures_of_the_server()
+    public void Srst_resets_the_server_statistics()
     {
         _view.Statistics.PacketsReceived = 5;
         _view.Statistics.Requests.Add(TimeSpan.FromSeconds(1));
@@ -162,7 +162,7 @@ public class FourLetterWordsTests
         Assert.Equal(isShown, new CallerAccess(new FrontWorld().Machine.Tree, [], skipAcl: false).MaySee(Encoding.UTF8.GetBytes(watched)));
 
     [Fact]
-    public void Empty_lists_are_empty()
+    public void Listings_of_an_empty_server_have_no_entries()
     {
         _view.IsEmpty = true;
         Assert.Equal("\n", Answer("cons"));
@@ -284,7 +284,7 @@ public class FourLetterWordsTests
     [InlineData("/\u061C\u2066", @"/\u061c\u2066")]
     [InlineData("/\u00AD\u200B", @"/\u00ad\u200b")]
     [InlineData("/größe/锁…", "/größe/锁…")]
-    public void A_listed_path_neither_breaks_a_line_nor_turns_the_direction_of_writing(string path, string shown)
+    public void Listed_paths_escape_line_separators_and_bidirectional_control_characters(string path, string shown)
     {
         var (arena, listing) = (new Arena(), new AdminListing(_view.Now, _limits) { MaySee = static _ => true });
         listing.Path(new(3), Encoding.UTF8.GetBytes(path));

@@ -9,7 +9,7 @@ public class AuditTrailTests
     private readonly SoloWorld _world = new SoloWorld { Audit = [] }.Start();
 
     [Fact]
-    public void A_multiRead_has_a_line_for_its_first_read_without_permission()
+    public void A_multiRead_is_audited_for_its_first_denied_read()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Create(100, "/closed", acl: static w => RequestFrames.Acl(w, (31, "digest", "bob:x")))).Call();
@@ -27,7 +27,7 @@ public class AuditTrailTests
     }
 
     [Fact]
-    public void A_session_has_a_line_for_its_end_only_when_it_has_expired()
+    public void Session_expiry_is_audited_but_a_reconnect_is_not()
     {
         var client = _world.Client(timeout: 4000);
         client.Ephemeral("/e").Call();
@@ -38,7 +38,7 @@ public class AuditTrailTests
     }
 
     [Fact]
-    public void A_multi_has_a_line_for_each_write_or_for_the_operation_that_failed()
+    public void A_multi_is_audited_for_each_write_or_for_the_operation_that_failed()
     {
         var client = _world.Client();
         client.Multi(MultiOperations.Create("/a"), MultiOperations.Check("/a"), MultiOperations.Set("/a", "x")).Call();

@@ -21,7 +21,7 @@ public class AuthenticationTests
     [InlineData("world")]
     [InlineData("ensemble")]
     [InlineData("")]
-    public void A_scheme_that_cannot_be_proven_ends_the_connection_but_not_the_session(string scheme)
+    public void An_unsupported_auth_scheme_closes_the_connection_but_keeps_the_session(string scheme)
     {
         var client = _world.Client();
         client.Send(RequestFrames.Auth(scheme, "x"));

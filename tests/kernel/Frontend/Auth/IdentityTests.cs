@@ -19,7 +19,7 @@ public class IdentityTests
         Assert.Equal([("digest", Bob)], Authenticate(new(), "digest", "bob:pw"));
 
     [Fact]
-    public void The_second_user_of_the_transcripts_has_the_recorded_hash() =>
+    public void The_digest_of_a_second_user_matches_the_hash_recorded_from_ZooKeeper() =>
         Assert.Equal([("digest", "al:fKtAHC6fTLoDdFuIQU4BtaYPDtY=")], Authenticate(new(), "digest", "al:pw2"));
 
     [Theory]
@@ -36,7 +36,7 @@ public class IdentityTests
     }
 
     [Fact]
-    public void The_hash_covers_the_raw_bytes_even_if_they_are_no_text() =>
+    public void The_hash_covers_the_raw_bytes_even_if_they_are_not_valid_text() =>
         Gen.Byte.Array[0, 100].Sample(credentials =>
         {
             var appended = new Arena();

@@ -37,7 +37,7 @@ public class SaslTests
     }
 
     [Fact]
-    public void A_named_identity_is_the_super_user()
+    public void An_identity_listed_in_SuperSasl_is_the_superuser()
     {
         var world = new FrontWorld(new() { SuperSasl = ["root", "admin@EXAMPLE.COM"] });
         var (bob, admin) = (world.Client(), world.Client());

@@ -27,7 +27,7 @@ public sealed class VerifiedIdentityTests
 
     /// <summary>The scheduler marks listed digests in the packet's type field, so the client also tries to forge that field.</summary>
     [Fact]
-    public void A_request_is_served_exactly_if_the_first_credentials_are_listed_or_the_super_users() =>
+    public void A_client_is_served_only_if_its_first_credentials_are_a_listed_digest_or_the_super_digest() =>
         Gen.Select(Packet.Array[0, 5], Gen.Byte[0, 1], Gen.Bool, Gen.Bool).Sample(static (packets, type, isHashed, isBeforeGrant) =>
         {
             var world = new FrontWorld(Closed);

@@ -16,7 +16,7 @@ public class ConnectionsTests
 
     /// <summary>Removing a million watches in one batch would stall all other clients.</summary>
     [Fact]
-    public void The_watches_of_a_closed_connection_are_removed_in_portions()
+    public void The_watches_of_a_closed_connection_are_removed_over_several_batches()
     {
         var greedy = Open(1);
         for (var i = 0; i < Many; i++)
@@ -41,7 +41,7 @@ public class ConnectionsTests
     }
 
     [Fact]
-    public void Many_connections_that_close_at_once_share_a_portion()
+    public void Connections_that_close_together_share_the_watch_removal_budget_of_a_batch()
     {
         var closing = Enumerable.Range(1, 100).Select(i => Open((ulong)i)).ToArray();
         foreach (var connection in closing)

@@ -70,7 +70,7 @@ public class WatchTableTests
     }, iter: 10);
 
     [Fact]
-    public void A_watch_and_a_path_count_as_much_as_their_slots_and_buckets_take() => Assert.Equal(
+    public void The_accounted_size_of_a_watch_and_a_path_equals_their_slot_plus_their_hash_bucket() => Assert.Equal(
         (Unsafe.SizeOf<Watch>() + sizeof(int), Unsafe.SizeOf<WatchedPath>() + sizeof(int)), (WatchTable.WatchBytes, WatchPaths.SlotBytes));
 
     [Fact]

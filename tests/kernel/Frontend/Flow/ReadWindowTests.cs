@@ -83,7 +83,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void Repeated_notices_and_notices_about_closed_connections_have_no_effect()
+    public void Stalled_and_drained_notices_are_ignored_if_repeated_or_about_a_closed_connection()
     {
         var (client, gone) = (_world.Client(), _world.Client());
         _world.Close(gone);
@@ -117,7 +117,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void Writes_behind_reads_outside_the_window_are_applied_after_the_client_has_gone()
+    public void Writes_queued_after_reads_outside_the_window_are_still_applied_when_the_client_disconnects()
     {
         var (client, other) = (_world.Client(), _world.Client());
         Gets(client, 10);
@@ -131,7 +131,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void A_connection_that_waits_for_its_next_share_is_forgotten_when_all_are_closed()
+    public void Closing_all_connections_drops_reads_that_were_deferred_to_the_next_batch()
     {
         var client = _world.Client();
         client.Call(RequestFrames.Create(1, "/big", new('d', 3000)));

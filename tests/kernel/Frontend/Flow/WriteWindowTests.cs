@@ -36,7 +36,7 @@ public class WriteWindowTests
     [Theory]
     [InlineData(1, 300, true), InlineData(500, 1, true), InlineData(100, 1, true)]
     [InlineData(1, 300, false), InlineData(500, 1, false), InlineData(100, 1, false), InlineData(1, 110, false)]
-    public void Far_zones_and_slow_disks_can_fill_the_whole_log(int flush, int roundTrip, bool isFromStart)
+    public void With_high_network_or_disk_latency_the_write_window_grows_to_fill_the_log(int flush, int roundTrip, bool isFromStart)
     {
         _writesPerMillisecond = 1000;
         if (!isFromStart)
@@ -50,7 +50,7 @@ public class WriteWindowTests
     }
 
     [Fact]
-    public void A_stall_and_a_slower_log_leave_no_longer_queue_behind()
+    public void The_queue_delay_returns_to_its_target_after_the_log_stalls_and_slows_down()
     {
         Start();
         Run(3000, writers: 3);
@@ -70,7 +70,7 @@ public class WriteWindowTests
     }
 
     [Fact]
-    public void The_writes_of_a_closed_connection_free_their_room()
+    public void Closing_a_connection_frees_its_share_of_the_write_window()
     {
         Run(1, writers: 1);
         Assert.False(_members[0].Window.HasRoom);

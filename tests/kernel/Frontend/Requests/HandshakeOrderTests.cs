@@ -56,7 +56,7 @@ public class HandshakeOrderTests
     }
 
     [Fact]
-    public void A_wrong_password_moves_no_attachment()
+    public void A_wrong_password_does_not_take_over_the_session()
     {
         var world = SoloWorld.Serving();
         var owner = world.Client();
@@ -86,7 +86,7 @@ public class HandshakeOrderTests
     }
 
     [Fact]
-    public void Of_two_connections_that_request_a_session_the_later_gets_it()
+    public void The_later_of_two_connections_that_resume_the_same_session_gets_it()
     {
         var world = SoloWorld.Serving();
         var owner = world.Client();

@@ -69,7 +69,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void Frames_behind_the_request_are_served_when_the_session_is_open()
+    public void Frames_pipelined_after_the_connect_request_are_served_once_the_session_is_open()
     {
         var client = _world.Open();
         client.Send(RequestFrames.Connect(), RequestFrames.Create(1, "/a"), RequestFrames.Auth("digest", "bob:pw"),
@@ -82,7 +82,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void Frames_behind_a_close_are_dropped_also_if_they_came_before_the_session_was_open()
+    public void Frames_after_closeSession_are_dropped_even_if_they_arrived_before_the_session_was_open()
     {
         var client = _world.Open();
         client.Send(RequestFrames.Connect(), RequestFrames.Close(1), RequestFrames.Auth("digest", "bob:pw"), RequestFrames.Create(2, "/a"));
@@ -93,7 +93,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void A_connection_with_too_many_frames_behind_its_request_is_held()
+    public void A_connection_that_pipelines_too_many_frames_after_its_connect_request_is_throttled()
     {
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 3 });
         var client = world.Open();
@@ -163,7 +163,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void Of_two_concurrent_reattaches_the_last_applied_one_stays()
+    public void The_last_applied_of_two_concurrent_reattaches_keeps_its_connection()
     {
         var first = _world.Client();
         var (a, b) = (_world.Open(), _world.Open());

@@ -143,7 +143,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void Requests_that_take_a_zxid()
+    public void Failed_writes_consume_a_zxid_but_reads_and_most_malformed_requests_do_not()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();

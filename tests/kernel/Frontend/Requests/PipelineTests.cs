@@ -196,7 +196,7 @@ public class PipelineTests
     [InlineData(OpCode.CreateTtl)]
     [InlineData(OpCode.DeleteContainer)]
     [InlineData(OpCode.Multi, 1)]
-    public void A_truncated_write_takes_a_zxid_only_as_a_multi(OpCode op, int taken = 0)
+    public void A_truncated_write_consumes_a_zxid_only_if_it_is_a_multi(OpCode op, int taken = 0)
     {
         var client = _world.Client();
         var zxid = _world.Machine.Zxid;
@@ -208,7 +208,7 @@ public class PipelineTests
     [Theory]
     [InlineData(false, ErrorCode.ReconfigDisabled, 0)]
     [InlineData(true, ErrorCode.Unimplemented, 1)]
-    public void A_disabled_reconfig_is_refused_at_once_and_an_enabled_one_by_the_machine(bool enabled, ErrorCode error, int zxids)
+    public void A_rejected_reconfig_consumes_a_zxid_only_if_reconfig_is_enabled(bool enabled, ErrorCode error, int zxids)
     {
         var world = new FrontWorld(new() { ReconfigEnabled = enabled });
         var client = world.Client();
@@ -245,7 +245,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void At_the_limit_of_requests_a_connection_is_held_until_half_are_answered()
+    public void A_connection_at_its_request_limit_is_throttled_until_half_are_answered()
     {
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 4 });
         var client = world.Client();
@@ -266,7 +266,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void At_the_limit_of_bytes_a_connection_is_held()
+    public void A_connection_at_its_request_byte_limit_is_throttled()
     {
         var world = new FrontWorld(limits: new() { FrameBytes = 1024, RequestBytesPerConnection = 2048 });
         var client = world.Client();
@@ -279,7 +279,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void At_the_limit_of_all_requests_active_connections_are_held()
+    public void Active_connections_are_throttled_at_the_global_request_limit()
     {
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 4, RequestsOutstanding = 4 });
         var (a, b, c) = (world.Client(), world.Client(), world.Client());
@@ -299,7 +299,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void Held_connections_continue_when_the_busy_connection_closes()
+    public void Throttled_connections_resume_when_the_busy_connection_closes()
     {
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 4, RequestsOutstanding = 4 });
         var (busy, idle) = (world.Client(), world.Client());
@@ -312,7 +312,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void While_the_log_is_full_writes_wait_in_order_and_only_light_sessions_are_read()
+    public void While_the_log_is_full_writes_wait_in_order_and_only_heavy_writers_are_throttled()
     {
         var (a, b) = (_world.Client(), _world.Client());
         _world.MayPropose = false;
@@ -348,7 +348,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void The_server_touches_the_session_of_a_held_connection_for_a_limited_time()
+    public void The_server_keeps_the_session_of_a_throttled_connection_alive_for_a_limited_time()
     {
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 1 });
         var client = world.Client(timeout: 4000);
@@ -414,7 +414,7 @@ public class PipelineTests
     private enum Move { Set, Get, Sync, Ping, Unrelated, ApplyOne, Answer, Confirm, ToggleLog, Stall, Drain }
 
     [Fact]
-    public void In_any_interleaving_replies_keep_their_order_and_reads_their_place() => Gen.Select(
+    public void In_any_interleaving_replies_stay_in_order_and_reads_see_exactly_the_earlier_writes() => Gen.Select(
         Gen.Enum<Move>(), Gen.Int[0, 2]).Array[1, 120].Sample(moves =>
         {
             var world = new FrontWorld(limits: new() { RequestsPerConnection = 9, AnswerBytesPerBatch = 200, ReadWindowMax = 4 });

@@ -22,7 +22,7 @@ public class ReadTests
     }
 
     [Fact]
-    public void Data_come_with_their_stat()
+    public void GetData_returns_the_data_and_the_stat()
     {
         var reply = _client.Call(RequestFrames.Read(1, OpCode.GetData, "/a"));
         var reader = new JuteReader(reply.Body);

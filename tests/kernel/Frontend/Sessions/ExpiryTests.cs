@@ -80,7 +80,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void An_operator_expires_a_session_at_once_also_after_a_pause()
+    public void An_operator_can_expire_a_session_immediately_even_after_a_host_pause()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -101,7 +101,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void After_half_a_timeout_of_silence_an_entry_is_requested_once()
+    public void A_session_that_is_silent_for_half_its_timeout_is_recorded_in_the_log_once()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -218,7 +218,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void Of_several_attaches_the_longest_timeout_applies_until_the_client_knows_the_last()
+    public void After_several_attaches_the_longest_timeout_applies_until_the_client_has_seen_the_last_grant()
     {
         var world = new World();
         var row = world.Open(7, 10_000);
@@ -353,7 +353,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void Sessions_expire_neither_early_nor_before_pending_input_is_read_nor_later_than_two_readings()
+    public void Sessions_never_expire_early_or_before_pending_input_is_read_and_are_at_most_two_drain_times_late()
     {
         var act = Gen.Select(Gen.Enum<Step>(), Gen.Int[0, 9], Gen.Int[1, 5000]);
         act.Array[1, 150].Sample(acts =>

@@ -41,7 +41,7 @@ public class TouchReportsTests
     }
 
     [Fact]
-    public void A_refusal_concerns_the_reported_connection_and_not_the_present_one()
+    public void A_reply_to_a_touch_report_applies_only_to_the_connection_that_was_reported()
     {
         var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);

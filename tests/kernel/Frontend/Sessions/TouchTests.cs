@@ -8,7 +8,7 @@ public class TouchTests
     private readonly FrontWorld _world = new();
 
     [Fact]
-    public void A_ping_that_needs_an_entry_is_answered_when_the_log_has_room_for_it()
+    public void A_ping_of_a_silent_session_is_answered_once_the_log_has_space_to_record_the_touch()
     {
         var client = _world.Client(timeout: 4000);
         Assert.True(Silence(2000) > TimeSpan.Zero);
@@ -22,7 +22,7 @@ public class TouchTests
     }
 
     [Fact]
-    public void A_linearizable_read_waits_for_that_room_and_no_longer()
+    public void A_linearizable_read_of_a_silent_session_is_answered_once_the_log_has_space_to_record_the_touch()
     {
         var world = new FrontWorld(new() { LinearizableReads = true });
         var client = world.Client(timeout: 4000);

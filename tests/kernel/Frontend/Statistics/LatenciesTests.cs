@@ -6,7 +6,7 @@ namespace Quorate.Tests.Frontend;
 public class LatenciesTests
 {
     [Fact]
-    public void Percentiles_are_at_most_a_thirty_second_too_high()
+    public void Percentiles_overestimate_by_at_most_one_part_in_32()
     {
         // Random bit lengths, so that all magnitudes occur.
         var latency = Gen.Select(Gen.Long[0, long.MaxValue], Gen.Int[24, 63], (bits, shift) => bits >> shift);

@@ -53,7 +53,7 @@ public class StatisticsTests
 
     [Theory]
     [InlineData(1, 119, 9), InlineData(240, 1, 0), InlineData(1, 240, 0)]
-    public void Quantiles_cover_the_last_minutes_and_totals_stay(int steps, int secondsEach, int quantileSeconds)
+    public void Quantiles_cover_only_the_last_minutes_while_totals_are_cumulative(int steps, int secondsEach, int quantileSeconds)
     {
         var world = SoloWorld.Serving();
         world.Wait(100);

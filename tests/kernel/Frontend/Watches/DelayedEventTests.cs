@@ -35,7 +35,7 @@ public class DelayedEventTests
     /// <summary>The next entry is added only when all hosts have read the previous one, as in ClickHouse's distributed DDL queue.</summary>
     [Theory]
     [InlineData(12, 15), InlineData(30, 40)]
-    public void The_hosts_of_a_long_queue_hardly_wait_for_their_events(int hosts, int millisecondsMax)
+    public void Child_events_of_a_long_queue_with_few_watchers_are_delayed_only_briefly(int hosts, int millisecondsMax)
     {
         var registry = new Registry(hosts, children: 1000, nameBytes: 16, new());
         for (var entry = 0; entry < 20; entry++)
@@ -72,7 +72,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void The_first_change_goes_out_at_once_and_so_does_the_first_after_a_quiet_second()
+    public void The_first_child_event_and_the_first_after_a_quiet_second_are_not_delayed()
     {
         var registry = new Registry().Holding();
         var watcher = registry.Watchers[0];
@@ -86,7 +86,7 @@ public class DelayedEventTests
 
     [Theory]
     [InlineData(4, 8, 73), InlineData(8, 8, 147), InlineData(4, 16, 147), InlineData(100, 100, 900)]
-    public void The_time_follows_from_the_size_of_the_list_and_the_watchers(int watchers, int children, int milliseconds)
+    public void The_event_delay_grows_with_the_list_size_and_the_number_of_watchers(int watchers, int children, int milliseconds)
     {
         var registry = new Registry(watchers, children - 1).Holding();
         Assert.Equal(registry.World.Now.Instant + TimeSpan.FromMilliseconds(milliseconds), registry.World.Front.NextDeadline);
@@ -191,7 +191,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void The_next_connection_in_the_slot_of_a_lost_one_gets_the_event_only_from_its_setWatches()
+    public void A_connection_that_reuses_a_slot_does_not_inherit_its_held_events()
     {
         var registry = new Registry().Holding();
         var seen = registry.World.Machine.Zxid.Value - 1;

@@ -12,7 +12,7 @@ public class SharedEventTests
     private const int EventBytes = Ephemerals * (NameBytes + 40);
 
     [Fact]
-    public void The_end_of_a_session_disconnects_no_recursive_watcher_if_its_events_fit_once()
+    public void Closing_a_session_disconnects_no_recursive_watcher_if_one_copy_of_its_events_fits_the_limit()
     {
         var limits = new Limits { NotificationBytesPerTransaction = EventBytes, NotificationsPerTransaction = Ephemerals + Watchers };
         Assert.All(EndSession(limits, Recursive), static watcher =>
@@ -23,14 +23,14 @@ public class SharedEventTests
     }
 
     [Fact]
-    public void Watchers_are_disconnected_if_the_events_do_not_fit_once() =>
+    public void Watchers_are_disconnected_if_one_copy_of_the_events_exceeds_the_limit() =>
         Assert.All(
             EndSession(new() { NotificationBytesPerTransaction = EventBytes / 2 }, Recursive),
             static watcher => Assert.True(watcher.IsClosedByServer));
 
     /// <summary>Deletion events are interleaved with the child events, so each child event needs a separate effect per watcher.</summary>
     [Fact]
-    public void Shared_events_that_take_memory_for_each_watcher_count_for_each() =>
+    public void Shared_events_that_need_memory_per_watcher_count_towards_the_limit_per_watcher() =>
         Assert.All(
             EndSession(new() { NotificationsPerTransaction = Ephemerals * Watchers / 2 }, Persistent),
             static watcher => Assert.True(watcher.IsClosedByServer));

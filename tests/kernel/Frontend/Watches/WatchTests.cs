@@ -53,7 +53,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Child_watches_of_the_parent_fire_and_the_root_is_a_slash()
+    public void Creating_a_znode_fires_the_child_watches_of_its_parent_including_the_root()
     {
         Watch(OpCode.GetChildren, "/");
         Watch(OpCode.GetChildren2, "/a");
@@ -134,7 +134,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_one_shot_watch_ends_and_a_persistent_watch_beside_it_stays()
+    public void An_event_consumes_a_one_shot_watch_but_not_a_persistent_watch_on_the_same_path()
     {
         AddWatch("/a", 0);
         Watch(OpCode.GetData, "/a");
