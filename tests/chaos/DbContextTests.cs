@@ -137,7 +137,7 @@ public class DbContextTests
         await transaction.CommitAsync();
     }
 
-    /// <summary>Lets the computers a and b each do some work once.</summary>
+    /// <summary>Starts the same application on machines a and b. Each runs the given work once.</summary>
     private static void Start<T>(
         ChaosWorld world, Action<IServiceCollection> add, Func<T, Task>? work = null, bool createSchema = true,
         string without = SeatsMigration)

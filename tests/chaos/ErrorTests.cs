@@ -11,7 +11,7 @@ using ILogger = Microsoft.Extensions.Logging.ILogger;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>The exceptions that an application survives, and an application that never starts.</summary>
+/// <summary>Which logged or unobserved exceptions fail a run, and how an application that never starts is reported.</summary>
 [NeedsDotnet10]
 public class ErrorTests
 {
@@ -336,7 +336,7 @@ public class ErrorTests
         }
     }
 
-    /// <summary>A container that has its own logging, as one of another library can.</summary>
+    /// <summary>A dependency injection container that replaces the logger factory, as a third-party container might.</summary>
     private sealed class SilentContainer : IServiceProviderFactory<IServiceCollection>
     {
         public IServiceCollection CreateBuilder(IServiceCollection services) => services;

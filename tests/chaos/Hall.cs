@@ -4,7 +4,7 @@ using Microsoft.EntityFrameworkCore.Migrations;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>The seats that are sold, in EF Core.</summary>
+/// <summary>An EF Core context for the sold seats of a concert hall.</summary>
 internal sealed class Hall(DbContextOptions options) : DbContext(options)
 {
     public const string Schema = "CREATE TABLE IF NOT EXISTS Seats (Id INTEGER PRIMARY KEY, Number INTEGER, Price TEXT DEFAULT '0')";

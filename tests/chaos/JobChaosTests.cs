@@ -110,7 +110,7 @@ public class JobChaosTests
         Assert.Equal($"app, process {Environment.ProcessId}", Encoding.UTF8.GetString(holder.Data));
     });
 
-    /// <summary>Compares the runs with the clock of the third computer, which is right. The first computer leads first.</summary>
+    /// <summary>Requires that runs are on time by the clock of job-3, which no fault changes. The first leader is job-1.</summary>
     private static void RunOnTime(string faults, TimeSpan delayMax) => Chaos.Replay($"{Computers}\n{faults}", async world =>
     {
         var ledger = Start<QuickJob>(world, world.Ensemble(members: 1), delay: Seconds(PeriodSeconds));
@@ -211,7 +211,7 @@ public class JobChaosTests
     /// <summary>What the job has done on all computers.</summary>
     private sealed class Ledger(ChaosDatabase database, DateTimeOffset start)
     {
-        /// <summary>The job starts within a second of a full period, and runs are due in the middle of a period.</summary>
+        /// <summary>The first due time. The job starts within a second of a period boundary, and runs are due mid-period.</summary>
         private readonly DateTimeOffset _first = start + Seconds(PeriodSeconds / 2);
         private ScheduledRun? _lastBegun;
 

@@ -43,7 +43,7 @@ public class ShutdownTests
         Assert.Equal(["begins", "ends", "begins"], steps);
     }
 
-    /// <summary>In the second case, the pause might be the cause. The application is found out after the storm.</summary>
+    /// <summary>In the second case the pause could excuse the slow shutdown, so the bug is detected only after the storm.</summary>
     [Theory]
     [InlineData("at 10s restart c1")]
     [InlineData("at 10s restart c1\nat 11s pause c1 for 1s")]

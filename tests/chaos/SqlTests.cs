@@ -131,7 +131,7 @@ public class SqlTests
                 await Task.Delay(Seconds(55));
                 outcomes.Add($"{wasStored} {await IsStored()}");
 
-                // No fault delays a statement that names the schema.
+                // The query mentions sqlite_schema because the simulator injects no faults into such statements.
                 Task<bool> IsStored() => Open(database).ExecuteScalarAsync<bool>(
                     "SELECT count(*) > 0 FROM Seats, sqlite_schema WHERE Number = @number", new { number });
             })));
@@ -422,7 +422,7 @@ public class SqlTests
         Assert.Contains("no such table: Saets", found.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Otherwise Windows could not delete the file.</summary>
+    /// <summary>Windows cannot delete the database file while a connection is open.</summary>
     [Fact]
     public void The_end_of_a_world_closes_the_connections_that_applications_left_open()
     {

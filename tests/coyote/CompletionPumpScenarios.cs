@@ -2,7 +2,7 @@ using Microsoft.Coyote.Specifications;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>The client's completions: in each schedule all callers get their result, also after one that blocks.</summary>
+/// <summary>In every schedule, the client's completion pump completes all callers, even if one continuation blocks.</summary>
 [Collection("coyote")]
 public class CompletionPumpScenarios
 {

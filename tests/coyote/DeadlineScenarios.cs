@@ -3,7 +3,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>The client's threads for deadlines and for callbacks: in each schedule all that is due runs, and the threads end.</summary>
+/// <summary>In every schedule, the client's deadline and callback threads run all work that is due, and then exit.</summary>
 [Collection("coyote")]
 public class DeadlineScenarios
 {

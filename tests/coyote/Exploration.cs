@@ -36,7 +36,7 @@ internal static class Exploration
             .WithTestingIterations(schedules)
             .WithRandomGeneratorSeed(race == Race.None ? (uint)TestSeed.Value : 1)   // a planted race is known to show at seed 1
             .WithMaxSchedulingSteps(5_000)
-            // This limits the real time of a schedule, which on a busy machine says nothing. Coyote detects deadlocks at once.
+            // This wall-clock limit is generous because the machine may be busy. Coyote detects real deadlocks without waiting for it.
             .WithDeadlockTimeout((uint)StandstillTimeout.TotalMilliseconds)
             .WithPartiallyControlledConcurrencyAllowed(false);
         Planted.Active = race;

@@ -67,7 +67,7 @@ public class InlineBatchScenarios
         Specification.Assert(await kernel.Ended is not null == (ending == Ending.Throws), "the end has the wrong reason");
     }
 
-    /// <summary>Closing the mailbox wakes the consumer at any moment, as its deadline does.</summary>
+    /// <summary>Closes the mailbox to wake the consumer at an arbitrary moment, as an expiring deadline would.</summary>
     private static async Task WakeDuringInline()
     {
         var mailbox = new Mailbox<QueuedInput>(16, 1 << 20);
@@ -78,7 +78,7 @@ public class InlineBatchScenarios
         await Task.WhenAll(others);
     }
 
-    /// <summary>A server that checks its batches. An input has its producer as its subject, and its number as its length.</summary>
+    /// <summary>A fake server that checks its batches. An input's Subject is its producer, and its Length a sequence number.</summary>
     private sealed class CheckingRunner(Ending ending) : IBatchRunner
     {
         private readonly int[] _next = new int[Producers];

@@ -36,11 +36,11 @@ internal enum Race
     PumpEndsAfterLooking,
     /// <summary>Callers are completed before the next run is scheduled, so a caller that blocks delays the others.</summary>
     CompleteWithoutNextRun,
-    /// <summary>A timer becomes the earliest, and the thread of the deadlines goes on waiting for a later one.</summary>
+    /// <summary>A timer becomes the earliest, but the deadline thread keeps waiting for a later one.</summary>
     DeadlineWakesNobody,
-    /// <summary>The thread of the deadlines finds no timer, releases the lock, and only then records its end.</summary>
+    /// <summary>The deadline thread finds no timer, releases the lock, and only then records that it has exited.</summary>
     DeadlinesEndAfterLooking,
-    /// <summary>A callback of a token runs before there is a thread for the callbacks behind it.</summary>
+    /// <summary>A cancellation callback runs before another thread is started for the callbacks queued after it.</summary>
     CallbackWithoutNextThread,
 }
 

@@ -5,7 +5,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>A round of the poller, while another thread closes the socket. The socket is real, and no call on it waits.</summary>
+/// <summary>One thread polls a socket while another closes it. The socket is real, but no call on it blocks.</summary>
 [Collection("coyote")]
 [Slow]
 public class PolledSocketScenarios
@@ -38,7 +38,7 @@ public class PolledSocketScenarios
         poller.Finish();
     }
 
-    /// <summary>A transport with several receives in a round, like that of a member.</summary>
+    /// <summary>A transport that receives several times per poll, as peer connections do.</summary>
     private sealed class RepeatingTransport(Socket socket, SocketPoller poller) : PolledTransport(socket, poller)
     {
         protected override int ReceivesPerRound => 2;

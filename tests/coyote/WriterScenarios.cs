@@ -77,7 +77,7 @@ public class WriterScenarios
             output.Flush();
             output.Append(new byte[3]);
             output.Flush();
-            // Like the kernel thread: from here on, only a notification helps.
+            // Like the kernel thread, wait for the Drained callback and do not poll.
             if (output.Congested)
                 await drained.WaitAsync();
         }

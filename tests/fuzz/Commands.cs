@@ -7,7 +7,7 @@ internal static class Commands
 {
     private const int FramesShown = 4;
 
-    /// <summary>The words that AFL++ inserts in all targets: the separator of records, and the extremes of 64 bits.</summary>
+    /// <summary>The AFL++ dictionary entries for all targets: the record separator and the extreme 64-bit values.</summary>
     private static readonly byte[][] CommonWords =
         [Records.Separator, .. new[] { -1, long.MaxValue, long.MinValue }.SelectMany(static number => InBothByteOrders(number))];
 
@@ -30,7 +30,7 @@ internal static class Commands
         return 0;
     }
 
-    /// <summary>Runs the seeds and the corpus. A seed that is refused fails too, because the fuzzer would not get beyond it.</summary>
+    /// <summary>Runs the seeds and the corpus. A rejected seed is also a failure, because it gives the fuzzer no useful coverage.</summary>
     public static int Check()
     {
         var failures = new List<string>();
@@ -78,7 +78,9 @@ internal static class Commands
         return 0;
     }
 
-    /// <summary>Whether a type gets instrumented. The types of this program run before AFL++ has shared its memory.</summary>
+    /// <summary>
+    /// Whether to instrument a type. The fuzzer's own types are excluded, because they run before AFL++'s shared memory is attached.
+    /// </summary>
     private static bool IsUnderTest(string type) =>
         type.StartsWith("ARSoft.", StringComparison.Ordinal)
         || (type.StartsWith("Quorate.", StringComparison.Ordinal) && !type.StartsWith("Quorate.Fuzz.", StringComparison.Ordinal));

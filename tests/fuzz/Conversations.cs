@@ -3,7 +3,7 @@ using static Quorate.Tests.Support.RequestFrames;
 
 namespace Quorate.Fuzz;
 
-/// <summary>The requests of some clients, without their lengths. Together they use every operation. The seeds come from them.</summary>
+/// <summary>Request sequences for the fuzzer's seeds, without length prefixes. Together they use every operation.</summary>
 internal static class Conversations
 {
     private const int Ephemeral = 1, Sequential = 2, Container = 4, WithTtl = 5;

@@ -148,7 +148,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
         return token.IsCancellationRequested;
     });
 
-    /// <summary>Acquires a lock, and keeps only a part of its handle.</summary>
+    /// <summary>Acquires a lock and returns only a value taken from the handle, so that the test does not keep the handle itself.</summary>
     private Task<T> Acquire<T>(string name, Func<QuorateSynchronizationHandle, T> keep) =>
         Task.Run(async () => keep((QuorateSynchronizationHandle)await _locks.AcquireLockAsync(name, null, Cancel)), Cancel);
 }

@@ -24,7 +24,7 @@ public sealed class BackupStories
         await release.AssertRefused("--set restore=corrupt", "/backups/corrupt");
         await clients.AssertUndisturbed();
 
-        // The timeout of the former ensemble counts.
+        // The restore must wait for the old cluster's maxSessionTimeout, not for the new, shorter one.
         await release.Upgrade($"--set restore={backup},config.maxSessionTimeout=20000");
         Assert.Equal("backup", await release.Quorate("get /kept", pod: 2));
         await clients.AwaitWrites();

@@ -19,7 +19,7 @@ internal static class Cluster
     /// <summary>Runs a command in the folder of the cluster's state. Returns its exit code and its output, including errors.</summary>
     public static Task<(int Exit, string Output)> Shell(string command)
     {
-        // Elsewhere, kubectl could reach a cluster that matters.
+        // Outside the test cluster, kubectl could be pointing at a production cluster.
         var state = Environment.GetEnvironmentVariable("STATE");
         var isInside = Environment.GetEnvironmentVariable("KUBECONFIG") == $"{state}/kubeconfig";
         Assert.True(isInside, "Start the stories by tests/kubernetes/run.");

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>The manifests beside the chart.</summary>
+/// <summary>Tests of the example manifests that ship alongside the Helm chart.</summary>
 public sealed class ExampleStories
 {
     /// <summary>The user super with the password test.</summary>
@@ -43,7 +43,7 @@ public sealed class ExampleStories
     [Fact]
     public async Task The_compose_file_keeps_its_data_and_Curator_through_restarts_and_a_deleted_volume()
     {
-        // Docker gets a network namespace of its own, so that its firewall rules do not meet those of the pods.
+        // Docker gets its own network namespace, so that its firewall rules do not conflict with those of the pods.
         var engine = await Succeeds(Shell(
             "unshare --net dockerd --oom-score-adjust 0 --containerd /run/containerd/containerd.sock &>log/dockerd & echo $!"));
         await Until("Docker runs", async () => (await Shell("docker info")).Exit == 0);

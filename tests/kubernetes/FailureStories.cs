@@ -23,7 +23,7 @@ public sealed partial class FailureStories
         var force = ForceOption().Match(refusal).Value;
         await release.Upgrade($"--set image.tag=next {force} --dry-run=server");
 
-        // The value stays in the release, but overrules nothing later. A change that restarts no pod does not need it.
+        // The force value stays in the release, but does not apply to later upgrades. A change that restarts no pod does not need it.
         await release.Upgrade($"{force} --wait=hookOnly");
         await release.AssertRefused("--set image.tag=next", "now would lose the majority");
         await release.Upgrade("--set networkPolicy.enabled=true --wait=hookOnly");

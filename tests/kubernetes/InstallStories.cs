@@ -54,7 +54,7 @@ public sealed class InstallStories
         await home.Type("helm test quorate");
     }
 
-    /// <summary>The cluster has one node, and enforces no NetworkPolicy. ManifestTests checks these two values.</summary>
+    /// <summary>This cluster has one node and enforces no NetworkPolicy, so ManifestTests checks anti-affinity and the policy.</summary>
     [Fact]
     public async Task The_values_for_production_admit_only_clients_with_a_certificate_and_keep_backups()
     {

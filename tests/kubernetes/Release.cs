@@ -37,8 +37,8 @@ internal sealed partial class Release(Space home, Space applications) : IAsyncDi
 
     /// <summary>Uninstalls the chart, and waits until its pods are gone.</summary>
     /// <remarks>
-    /// The --wait of Helm 4 takes an object for deleted until its watch has seen it. So at times it stops waiting at once, and then fails
-    /// because the object "still exists". Without --cascade foreground, the release's objects are gone when Helm returns, except for pods.
+    /// Helm 4's --wait treats an object as deleted until its watch has seen it, so it sometimes stops waiting immediately and fails with
+    /// "still exists". Without --cascade foreground, only the pods remain when Helm returns.
     /// </remarks>
     public async Task Uninstall()
     {

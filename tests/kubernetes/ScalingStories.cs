@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>The value "members" alone changes the ensemble.</summary>
+/// <summary>Changing the chart value "members" is enough to resize the cluster.</summary>
 public sealed class ScalingStories
 {
     [Fact]
@@ -16,7 +16,7 @@ public sealed class ScalingStories
             await clients.AssertUndisturbed();
         }
 
-        // The rollback leaves one pod of three members. The guide names the cure.
+        // The rollback leaves a three-member cluster with only one pod. The next upgrade is the remedy from the guide.
         await release.Home.Type("helm rollback quorate; kubectl wait --for delete pod/quorate-1 pod/quorate-2 --timeout 5m");
         await release.Upgrade("--set members=3");
         await release.AwaitHealthy(3);
@@ -27,7 +27,7 @@ public sealed class ScalingStories
     public async Task Curator_in_the_same_namespace_outlasts_a_removed_leader_and_the_restart_of_all_others()
     {
         await using var release = await Release.Start("shrink", "--set members=5");
-        await release.Home.Enforce("privileged");   // for the Java of the node
+        await release.Home.Enforce("privileged");   // the Curator pod mounts the node's Java as a hostPath volume
         var clients = await Workload.Start(release, release.Home);
         await release.AwaitHealthy(5);
         await release.Quorate("leader move 5");
@@ -41,7 +41,10 @@ public sealed class ScalingStories
         await clients.AssertUndisturbed();
     }
 
-    /// <summary>Clients try a removed member only by chance. If it does not answer, kazoo waits for its whole session timeout.</summary>
+    /// <summary>
+    /// Probes a removed member directly, because clients pick it only by chance. Its address must refuse connections, or kazoo would hang
+    /// there for its whole session timeout.
+    /// </summary>
     private static async Task AssertRefusesConnections(Release release, string address)
     {
         await release.Home.StartClient("probe", release.Servers, $"python3 -u /client.py probe {address}");

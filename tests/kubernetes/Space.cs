@@ -31,7 +31,7 @@ internal sealed class Space(string name) : IAsyncDisposable
     /// <summary>Returns the output of a command that must succeed.</summary>
     public Task<string> Read(string command) => Succeeds(Try(command));
 
-    /// <summary>Runs a step of the user, which must succeed, and shows it in the output of the story.</summary>
+    /// <summary>Runs a command that a user would type, logs it in the test output, and requires that it succeeds.</summary>
     public Task<string> Type(string command)
     {
         Note($"$ {command}");
@@ -85,13 +85,13 @@ internal sealed class Space(string name) : IAsyncDisposable
             """);
     }
 
-    /// <summary>Returns the logs of all pods that have had a name, which may contain a *.</summary>
+    /// <summary>Returns the logs of all current and deleted pods whose name matches a pattern, which may contain a *.</summary>
     public string Log(string pod) => string.Concat(
         Directory.GetDirectories("/var/log/kept", $"{name}_{pod}_*")
             .SelectMany(static folder => Directory.GetFiles(folder, "*.log", SearchOption.AllDirectories))
             .Select(File.ReadAllText));
 
-    /// <summary>Returns the lines that clients have begun with a word after a time, in order.</summary>
+    /// <summary>Returns the clients' log lines that begin with a given word and are newer than <c>since</c>, in time order.</summary>
     public List<Remark> Said(string pod, string word, DateTimeOffset since = default) =>
     [
         .. from line in Regex.Matches(Log(pod), $@" F (\d+) {word}\b ?(.*)\n")

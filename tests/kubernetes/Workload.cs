@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>kazoo and Curator, which write all along, and a job under quorate lock. All use the address that Helm has printed.</summary>
+/// <summary>Continuous kazoo and Curator writers, and a job under <c>quorate lock</c>. All use the address that Helm printed.</summary>
 internal sealed class Workload(Space space)
 {
     /// <summary>Half of kazoo's session timeout. It allows for one attempt at an address that no longer answers.</summary>
@@ -45,7 +45,7 @@ internal sealed class Workload(Space space)
         foreach (var writer in Writers)
         {
             Assert.Empty(space.Said(writer, "LOST"));
-            // The write after a lost one would get its version again.
+            // If an acknowledged write were lost, the next write would repeat its version.
             var versions = space.Said(writer, "wrote").ConvertAll(static write => int.Parse(write.Details, CultureInfo.InvariantCulture));
             Assert.Equal(versions.Distinct().Order(), versions);
         }

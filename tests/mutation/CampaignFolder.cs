@@ -16,7 +16,7 @@ internal sealed class CampaignFolder(string path)
 
     private string Plan => Path.Combine(path, "campaign.json");
 
-    /// <summary>Forgets an earlier campaign, and copies the built tests with this program and its simulator.</summary>
+    /// <summary>Deletes the previous campaign, and copies the built tests, this program and the simulator into the directory.</summary>
     public void Reset(string builtTests)
     {
         Directory.CreateDirectory(path);
@@ -49,7 +49,7 @@ internal sealed class CampaignFolder(string path)
         return new("dotnet", [.. host, Path.Combine(Programs, Path.GetFileName(OwnProgram)), .. arguments])
         {
             RedirectStandardOutput = true,
-            // A mutant may allocate without end, so the heap has 4 GiB. The switch counts the iterations of one thread.
+            // Cap the heap at 4 GiB, since a mutant may allocate forever. Use one thread, since the iteration counter is not thread-safe.
             Environment = { ["DOTNET_GCHeapHardLimit"] = "0x100000000", ["CsCheck_Threads"] = "1" },
         };
     }

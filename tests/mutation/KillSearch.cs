@@ -2,12 +2,12 @@ namespace Quorate.Mutation;
 
 /// <summary>The search for the mutants that a trial kills, by group testing.</summary>
 /// <remarks>
-/// Nearly all runs of a campaign pass, so the mutants share them. A group that fails is halved until single mutants fail. One mutant can
-/// hide another. So each trial begins with two random halves, which separate any pair in about every second trial.
+/// Nearly all runs pass, so many mutants are active in the same run. A failing group is bisected down to single mutants. One mutant can
+/// mask another, so each trial begins with two random halves, which separate any given pair about half the time.
 /// </remarks>
 internal sealed class KillSearch(Func<RunRequest, RunResult> run)
 {
-    /// <summary>A run hangs if it needs this many times the iterations of the unmutated run, and the allowance on top.</summary>
+    /// <summary>A run counts as hung after HangFactor times the unmutated run's loop iterations, plus HangAllowance.</summary>
     private const long HangFactor = 10, HangAllowance = 2_000_000;
 
     /// <summary>Runs a trial. It kills a mutant if it fails with that mutant alone, and passes without it before and afterwards.</summary>

@@ -15,7 +15,7 @@ public static class MutantSwitch
         return s_isActive[mutant];
     }
 
-    /// <summary>Counts an iteration of a loop. So an endless loop ends at the same point on any machine, and keeps the process.</summary>
+    /// <summary>Counts a loop iteration, so that an endless loop is aborted deterministically, without killing the process.</summary>
     public static void CountIteration()
     {
         if (++s_iterations > s_iterationsMax)

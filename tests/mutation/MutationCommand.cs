@@ -6,7 +6,7 @@ namespace Quorate.Mutation;
 /// <summary>The command, which runs in the root of the repository. Surviving mutants do not make it fail.</summary>
 internal static class MutationCommand
 {
-    /// <summary>As in simulation/nightly, each number has its own range of seeds.</summary>
+    /// <summary>As in simulation/nightly, each sample number has its own range of seeds.</summary>
     private const ulong SeedsPerSample = 10_000_000;
 
     private static readonly TimeSpan ProcessorLimit = TimeSpan.FromMinutes(1);

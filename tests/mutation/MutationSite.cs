@@ -41,11 +41,13 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
     public static IEnumerable<MutationSite> In(SyntaxTree source) =>
         source.GetRoot().DescendantNodes(static node => !IsCheckingCode(node)).SelectMany(At);
 
-    /// <summary>Returns a source with those mutants of a sample that lie in it, each behind the switch, and with counted loops.</summary>
+    /// <summary>
+    /// Rewrites a source file: adds its sampled mutants, each guarded by the switch, and an iteration counter to every loop.
+    /// </summary>
     public static SyntaxTree Apply(SyntaxTree source, IReadOnlyList<MutationSite> sample)
     {
         var root = source.GetRoot();
-        // Boundary comes first at its node, since it needs the bare comparison.
+        // Apply a Boundary mutant before others at the same node, because it needs the unwrapped comparison.
         var mutants = sample.Index().Where(it => it.Item.Node.SyntaxTree == source).OrderBy(static it => it.Item.Operator)
             .ToLookup(static it => it.Item.Node);
         var nodes = root.DescendantNodes().Where(node => mutants.Contains(node) || IsLoopBody(node));
@@ -110,7 +112,10 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
     private static bool IsLoopBody(SyntaxNode node) => node is StatementSyntax
         && node.Parent is WhileStatementSyntax or DoStatementSyntax or ForStatementSyntax or CommonForEachStatementSyntax;
 
-    /// <summary>A condition keeps its side effects, and reaches its mutant only when that would change its value.</summary>
+    /// <summary>
+    /// Adds a switchable mutant to a node. A forced condition keeps its side effects, and counts as reached only if the mutant would change
+    /// its value.
+    /// </summary>
     private SyntaxNode Mutate(SyntaxNode node, int number)
     {
         var isOn = $"{Switch}.{nameof(MutantSwitch.IsOn)}({number})";

@@ -1,6 +1,6 @@
 using Quorate.Mutation;
 
-// A worker has only the libraries of the tests, and no parser of command lines.
+// Match the worker commands by hand, because a worker runs with the tests' dependencies, which lack System.CommandLine.
 return args switch
 {
     [Worker.Serves, var mutantCount] => Worker.Serve(mutantCount),

@@ -5,7 +5,7 @@ using Xunit.v3;
 
 namespace Quorate.Mutation;
 
-/// <summary>The quick, synchronous tests of the kernel. A campaign calls them itself, to save thousands of starts.</summary>
+/// <summary>The kernel's fast, synchronous tests. A campaign calls them by reflection, to avoid thousands of process starts.</summary>
 internal static class UnitTests
 {
     /// <summary>The name of the test program.</summary>

@@ -6,7 +6,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Mutation;
 
-/// <summary>The child process, which has the mutated kernel, the simulator and the tests beside it.</summary>
+/// <summary>The child process that loads the mutated kernel, and runs seeds and unit tests against it.</summary>
 internal static class Worker
 {
     public const string Serves = "worker-serves", ListsTests = "worker-lists-tests";

@@ -10,7 +10,7 @@ internal sealed class WorkerProcess(ProcessStartInfo start, TimeSpan processorLi
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The time after which a process hangs although it does not compute.</summary>
+    /// <summary>The wall-clock limit, which catches a process that hangs without using the CPU.</summary>
     private static readonly TimeSpan ClockLimit = TimeSpan.FromMinutes(10);
 
     private Process? _process;
@@ -18,7 +18,7 @@ internal sealed class WorkerProcess(ProcessStartInfo start, TimeSpan processorLi
     /// <summary>Runs a trial. The loss of the process is a failure of that run.</summary>
     public RunResult Run(RunRequest request)
     {
-        // No mutant may spoil the static fields of a new process.
+        // Warm up a new process without mutants, so that none can corrupt its static initialization.
         if (_process is null && request.Active.Length > 0)
             Run(new(request.Trial, []));
         start.RedirectStandardInput = start.RedirectStandardOutput = true;

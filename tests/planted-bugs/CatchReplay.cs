@@ -18,7 +18,7 @@ internal sealed class CatchReplay(IReadOnlyList<Catch> record, ulong seeds)
     {
         var areAllCaught = ParallelJobs.Run(jobs, pins, Replay);
         var areAllCheckersKept = true;
-        // A bug that returns to its recorded checker may leave another checker without one.
+        // Loop, because moving a bug back to its recorded checker may leave another checker without any bug.
         while (pins.FirstOrDefault(pin => !HasBug(pin.Checker)) is { } orphan)
             areAllCheckersKept &= Restore([.. pins.Where(pin => pin.Checker == orphan.Checker)]);
         return areAllCaught && areAllCheckersKept;
@@ -42,7 +42,9 @@ internal sealed class CatchReplay(IReadOnlyList<Catch> record, ulong seeds)
 
     private bool HasBug(string checker) => _current.Values.Any(caught => caught.Checker == checker);
 
-    /// <summary>Searches for a seed at which a checker still reports one of its recorded bugs first. Without one, its pins stay.</summary>
+    /// <summary>
+    /// Searches for a seed at which a checker is still the first to report one of its bugs. If there is none, keeps the old records.
+    /// </summary>
     private bool Restore(List<Catch> pinsOfChecker)
     {
         foreach (var pin in pinsOfChecker)

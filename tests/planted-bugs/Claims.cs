@@ -6,10 +6,10 @@ namespace Quorate.PlantedBugs;
 /// <summary>The check of the <c>fails-with</c> lines in scenario files.</summary>
 internal static class Claims
 {
-    /// <summary>The seeds to try, from the scenario's own on. With only one, any change of timing could break a claim.</summary>
+    /// <summary>How many seeds to try, starting at the scenario's own. With only one, any timing change could break a claim.</summary>
     private const ulong Seeds = 20;
 
-    /// <summary>The seeds that must miss an expectation. One can do so by chance, because any bug also shifts the timing.</summary>
+    /// <summary>How many seeds must miss an expectation. A single miss may be chance, because any bug also shifts the timing.</summary>
     private const int MissedExpectationsMin = 3;
 
     /// <summary>Returns the paths of all scenario files of the tests.</summary>

@@ -93,7 +93,7 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world,
         Bugs.Activate(active);
         var outcome = Outcome.Of(scenario);
 
-        // A bug that was planted for a promise must be found by a checker of that promise, or the checker would go untested.
+        // A bug that violates a guarantee must be caught by that guarantee's checker, or the checker would go untested.
         var isStateCheck = outcome.Violation?.Checker is nameof(StateInvariants) or nameof(Baseline);
         var countsStateChecks = active is [] or [Bug.None] || active.Any(static bug => bug.Planted().IsForStateChecks);
         return isStateCheck && !countsStateChecks ? outcome with { Violation = null } : outcome;

@@ -107,7 +107,7 @@ internal sealed class Backups : FuzzTarget
         }
         catch (InvalidContentException)
         {
-            // The reader of the backup refuses the same record.
+            // BackupReader will reject the same record, so the digest does not matter.
         }
         return machine.Digest;
     }

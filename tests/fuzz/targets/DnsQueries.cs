@@ -7,7 +7,7 @@ namespace Quorate.Fuzz;
 /// <summary>A query to <c>quorate dns</c>, as a datagram and over TCP. Its response must be well-formed, and must fit.</summary>
 internal sealed class DnsQueries : FuzzTarget
 {
-    /// <summary>So many instances do not fit into the smallest datagram.</summary>
+    /// <summary>Enough instances that a response exceeds the minimum datagram size.</summary>
     private const int Instances = 40;
 
     private const int DatagramMin = 512;

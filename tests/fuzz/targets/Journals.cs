@@ -3,10 +3,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Fuzz;
 
-/// <summary>A journal that is inspected and served. The records are the entries after those of a new server.</summary>
+/// <summary>Fuzzes journal inspection and recovery. Each input record becomes an entry appended to a new server's journal.</summary>
 /// <remarks>
-/// A record has the differences of its term, its commit index and its time in minutes from the usual values, and then its body. The target
-/// adds checksums and chain values. The simulator covers records whose checksums are wrong.
+/// A record begins with three signed deltas, for the term, the commit index and the time in minutes. The body follows. The target computes
+/// valid checksums and chain values, because the simulator already covers invalid ones.
 /// </remarks>
 internal sealed class Journals : FuzzTarget
 {

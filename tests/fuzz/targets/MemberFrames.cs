@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Fuzz;
 
-/// <summary>The frames that one member of three gets while it is cut off from the others. Afterwards the three meet again.</summary>
+/// <summary>Fuzzes the peer frames that one of three members receives while it is partitioned. The partition then heals.</summary>
 /// <remarks>
 /// The first record is the index of the member. Each further record is a frame: the index of its sender, its kind, the difference of its
 /// term, the pause before it in units of 10 ms, and its body. The target adds the checksum and the chain values. Members trust each other,
@@ -76,7 +76,7 @@ internal sealed class MemberFrames : FuzzTarget
         }
     }
 
-    /// <summary>Records the frames that a member gets during a story.</summary>
+    /// <summary>Records the frames that a member receives while <c>story</c> runs.</summary>
     private static byte[] FramesTo(int index, Action<MemoryEnsemble, MemoryMember> story)
     {
         using var ensemble = SmallServers.Start(members: Members);

@@ -56,7 +56,9 @@ internal sealed class ZooKeeperFiles : FuzzTarget
         return import;
     }
 
-    /// <summary>Imports as little as possible, and applies the rest as entries. No later audit sees what these entries do.</summary>
+    /// <summary>
+    /// Imports as little as possible, and applies the remaining transactions as log entries, which bypass the import's audit.
+    /// </summary>
     private static void Follow(Dictionary<string, byte[]> files)
     {
         var folder = new ZooKeeperFolder(files.Keys, files.Keys);

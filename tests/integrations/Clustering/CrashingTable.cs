@@ -2,7 +2,10 @@ using System.Reflection;
 
 namespace Quorate.Tests.Integrations.Clustering;
 
-/// <summary>The table of a silo that crashes. Orleans records even an ungraceful stop, which a killed process cannot do.</summary>
+/// <summary>
+/// A membership table that drops updates after a simulated crash. Orleans would otherwise record even an ungraceful stop, which a killed
+/// process cannot do.
+/// </summary>
 public class CrashingTable : DispatchProxy
 {
     internal IMembershipTable? Real { get; set; }

@@ -67,7 +67,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
             {
                 var all = await _table.ReadAll();
                 Assert.Equal(all.Version.Version, all.Members.Count);
-                // Other requests in between, so that the writers do not run in step.
+                // Vary the number of extra requests, so that the writers do not run in lockstep.
                 for (var request = 0; request < writer * 2; request++)
                     await _table.UpdateIAmAlive(Silo(1));
                 joined += await _table.InsertRow(Silo((writer * 10) + joined + 1), all.Version.Next()) ? 1 : 0;
@@ -94,7 +94,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
             trio.Advance(TimeSpan.FromMilliseconds(100));
             if (++steps == 10)
                 trio.Heal();
-            // A connection can close only after its member has caught up.
+            // Keep advancing time, because a connection cannot be disposed until its member has caught up.
             return reading.IsCompleted && steps >= 50;
         });
         Assert.Single((await reading).Members);

@@ -35,7 +35,7 @@ public sealed class SiloTests
         var (grains, key) = (client.Services.GetRequiredService<IGrainFactory>(), 0);
         await Until(async () => AddressOf(lost).Equals(await grains.GetGrain<ILocatedGrain>(++key).Silo()));
 
-        // The silo cannot write its own end into the table. The survivor must notice it, and vote under a new leader.
+        // The crashed silo cannot mark itself dead. The survivor must detect the crash, and record its vote after a leader change.
         await Until(() => ensemble.Leader is not null);
         ensemble.Leader!.Kill();
         ((CrashingTable)lost.Services.GetRequiredService<IMembershipTable>()).HasCrashed = true;

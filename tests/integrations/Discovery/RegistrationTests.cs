@@ -6,7 +6,7 @@ using static Quorate.Tests.Integrations.Discovery.Deployment;
 
 namespace Quorate.Tests.Integrations.Discovery;
 
-/// <summary>What an instance tells its callers from its start to its stop.</summary>
+/// <summary>How an instance publishes its endpoints and readiness, from startup to shutdown.</summary>
 public sealed class RegistrationTests
 {
     [Theory]

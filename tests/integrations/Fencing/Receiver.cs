@@ -38,7 +38,7 @@ internal sealed class Receiver : IAsyncDisposable
     /// <summary>The number of requests that have reached the middleware.</summary>
     public int Arrivals => Volatile.Read(ref _arrivals);
 
-    /// <summary>The work of an endpoint with its entry, before the entry is added.</summary>
+    /// <summary>A hook that the endpoint runs before it adds an entry.</summary>
     public Func<string, Task> Work { get; set; } = static _ => Task.CompletedTask;
 
     public static async Task<Receiver> Start(Database tokens, Action<WebApplication>? map = null)

@@ -9,7 +9,7 @@ namespace Quorate.Tests.Integrations.Fencing;
 [Slow]
 public sealed class SqlFenceTests(Databases databases)
 {
-    // A double cannot tell them apart.
+    // These tokens are equal as doubles, so the tests fail if a token is ever converted to floating point.
     private const long Old = 1L << 60, New = Old + 1;
 
     public static MatrixTheoryData<IsolationLevel, bool> Races =>

@@ -51,6 +51,6 @@ async Task Work(Leadership master, Action<string> say)
             say($"could not write: {problem.Message}");
             await Task.Delay(200);
         }
-    // Fires at the deadline at the latest, by the local clock, even without a connection.
+    // MayAct turns false by the lease deadline on the local clock, even without a connection.
     say($"no longer MASTER: {master.EndReason}");
 }

@@ -10,7 +10,7 @@ public enum Bug
     CheckpointFirst,
     /// <summary>A step of the nightly job has another id when it is repeated.</summary>
     BillsTwice,
-    /// <summary>A worker never takes a partition again that it has lost.</summary>
+    /// <summary>A worker never reacquires a partition that it has lost.</summary>
     NeverRetakes,
     /// <summary>The order service does not recognize a payment that is sent again.</summary>
     RetryPaysTwice,

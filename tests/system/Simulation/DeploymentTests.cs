@@ -3,7 +3,7 @@ using Quorate.Simulation.Shrinking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Batches take time by their work, and zones have links and faults of their own.</summary>
+/// <summary>Tests of the simulated deployment: CPU time, zones and their links, and upgrades.</summary>
 public class DeploymentTests
 {
     [Fact]
@@ -56,7 +56,9 @@ public class DeploymentTests
         Assert.Equal(starts, world.Members[1].IsUp);
     }
 
-    /// <summary>A restore gives the world a clock that gives terms. Members that join must not elect a leader in term 1.</summary>
+    /// <summary>
+    /// In a scenario with a restore, the first term is derived from the wall clock. Joining members must not elect a leader in term 1.
+    /// </summary>
     [Fact]
     public void Members_that_join_a_new_ensemble_begin_in_its_term()
     {
@@ -73,7 +75,7 @@ public class DeploymentTests
         }
     }
 
-    /// <summary>The rollback window is that of each successor. A failed attempt with one does not delay the next.</summary>
+    /// <summary>Each successor has its own stabilization time, so a failed handover to one does not delay the next.</summary>
     [Fact]
     public void A_leader_tries_the_next_priority_at_once_if_the_highest_does_not_take_over()
     {

@@ -27,7 +27,7 @@ public sealed class DotnetWorldTests
         Assert.Empty(unreached);
     }
 
-    /// <summary>A guess creates a queue although no contender of the session has found it missing.</summary>
+    /// <summary>Returns the results of optimistic creates: those of a lock path that the session had not yet found missing.</summary>
     private static IEnumerable<ErrorCode> RepliesToGuesses(IEnumerable<Operation> operations)
     {
         var foundMissing = new HashSet<(SessionId Session, string Queue)>();

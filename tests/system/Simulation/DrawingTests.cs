@@ -113,7 +113,7 @@ public class DrawingTests
         Assert.False(root.TryGetProperty("violation", out _));
     }
 
-    /// <summary>The busy client fills a page with messages long before the takeover.</summary>
+    /// <summary>The busy client would exhaust the page's message limit long before the lock changes hands.</summary>
     [Theory]
     [InlineData(""), InlineData("client 3 workload=writer think=1ms")]
     public void The_page_has_the_messages_of_the_first_takeover_and_ignores_releases(string busyClient)

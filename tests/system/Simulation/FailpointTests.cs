@@ -3,7 +3,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Faults enable branches of the kernel, and wait for its failpoints.</summary>
+/// <summary>A fault can force a rare branch of the kernel, or wait until a failpoint is reached.</summary>
 public sealed class FailpointTests
 {
     [Fact]

@@ -60,8 +60,8 @@ public class FaultAtlasTests
     }
 
     /// <summary>
-    /// Two members continue with corruption that they have not noticed, and the third does not get the entries that they acknowledge. These
-    /// entries are behind the corruption and are lost at a restart.
+    /// Two members with undetected corruption acknowledge entries that the third never receives. Those entries follow the corrupt record in
+    /// the journal, so a restart loses them.
     /// </summary>
     [Fact]
     public void A_core_that_lost_acknowledged_data_to_corrupt_disks_is_excused()

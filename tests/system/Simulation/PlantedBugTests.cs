@@ -75,7 +75,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
         return Path.Combine(Root.FullName, "tests", "planted-bugs", "bin", command.Parent!.Name, command.Name);
     }
 
-    /// <summary>Runs the program in a folder. It reads the record of the repository that contains this folder.</summary>
+    /// <summary>Runs the copy of the program in the given directory, which reads catches.txt from the enclosing repository.</summary>
     internal static async Task<(int Code, string Output, string Errors)> RunIn(string folder, params string[] arguments)
     {
         var cancel = TestContext.Current.CancellationToken;

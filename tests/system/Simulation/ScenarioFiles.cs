@@ -5,8 +5,7 @@ using Quorate.Tests.Simulation.ChaosKit;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// Worlds in files, most of them incidents of other services, which their first lines describe. Each runs here as a test. All its faults
-/// must have an effect, and all its expectations must be met.
+/// Runs each scenario file as a test. Every fault must have an effect, and every expectation must be met.
 /// </summary>
 [Slow]
 public class ScenarioFiles

@@ -11,7 +11,7 @@ public class ShrinkerTests
     private static readonly Violation Broken =
         new("Durability", "Operation 12 of client 3 was acknowledged and is nowhere.", new(50_000_000));
 
-    /// <summary>Applies a rule instead of running scenarios, and records their order.</summary>
+    /// <summary>Replaces simulation runs with a predicate that says which scenarios fail, and counts the runs.</summary>
     private sealed class Rule(Predicate<Scenario> isGuilty, int most = int.MaxValue)
     {
         public Trials Trials { get; } = new(most);

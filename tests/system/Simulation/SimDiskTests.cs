@@ -7,7 +7,7 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// The simulated disk: flushed data remain, other data are uncertain by the sector, and requests for a file complete in order.
+/// On the simulated disk, flushed data survives a crash, each unflushed sector may be lost, and requests for a file complete in order.
 /// </summary>
 public class SimDiskTests
 {

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Simulation;
 
-/// <summary>What the replay of planted bugs does with a record that is no longer true. A copy of the program reads such a record.</summary>
+/// <summary>Runs a copy of the planted-bugs program against a stale catches.txt.</summary>
 [Slow]
 public sealed class StalePinTests
 {

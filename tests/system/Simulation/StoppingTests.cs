@@ -30,7 +30,7 @@ public class StoppingTests
         Assert.InRange(GoneAfter(outcome, "restart leader"), 0, 0.5);
     }
 
-    /// <summary>Returns the seconds from a fault to the next end of a server.</summary>
+    /// <summary>Returns the seconds from a fault until the next server stops.</summary>
     private static double GoneAfter(Outcome outcome, string fault)
     {
         var lines = outcome.Log.SkipWhile(line => !line.Text.EndsWith(fault, StringComparison.Ordinal)).ToList();

@@ -4,7 +4,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The code behind a limit runs only if some seed lowers the limit. So a limit is drawn, or named here with a reason.</summary>
+/// <summary>
+/// The code that enforces a limit runs only if some seed lowers that limit. So the swarm must vary every limit that is not listed here with
+/// a reason.
+/// </summary>
 public sealed class SwarmLimitsTests
 {
     private static readonly string[] NotDrawn =
@@ -16,7 +19,7 @@ public sealed class SwarmLimitsTests
         nameof(Limits.ListingLines), nameof(Limits.ListingBytes), nameof(Limits.UnflushedBytes),
         // This cannot be smaller than a frame, which the requests of a simulated client rarely fill.
         nameof(Limits.RequestBytesPerConnection),
-        // This is no limit. A scenario has it beside its limits.
+        // Not a real limit: scenarios set it separately.
         nameof(Limits.FirstSequenceNumber),
     ];
 

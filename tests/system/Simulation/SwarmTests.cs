@@ -35,7 +35,7 @@ public class SwarmTests
                 found.Add($"{command}: a second run has another digest.");
         }
         Assert.True(found.Count == 0, string.Join('\n', found));
-        // So few runs can be far from the figures of a campaign.
+        // The bounds are looser than a campaign's targets, because the sample is small.
         Assert.True(work.MedianWrites >= 60 && work.Stalled < work.Runs / 3, $"The ordinary runs achieve too little: {work}");
         if (members > 1)
             Assert.Equal(InputsLeftOut(), missing);
@@ -71,7 +71,7 @@ public class SwarmTests
         yield return (WorldKinds.Named("little-memory"), 1);
     }
 
-    /// <summary>Returns the kinds of inputs that the documented list of gaps names.</summary>
+    /// <summary>Returns the input kinds that world.md lists as not simulated.</summary>
     private static IEnumerable<InputKind> InputsLeftOut()
     {
         var sections = File.ReadAllText(Path.Combine(DotnetCommand.Root, "simulation", "docs", "world.md")).Split("\n## ");

@@ -100,7 +100,7 @@ public class TimeTests
     public void An_idle_hour_costs_almost_nothing()
     {
         var outcome = Outcome.Of(new Scenario { Members = 1, Storm = TimeSpan.FromHours(1), Calm = TimeSpan.FromSeconds(1) });
-        Assert.InRange(outcome.Events, 3600, 3900);   // one of them each second is the world's own check
+        Assert.InRange(outcome.Events, 3600, 3900);   // the world's periodic check adds one event per second
     }
 
     private sealed class Recorder : IEventTarget

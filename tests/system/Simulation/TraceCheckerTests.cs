@@ -129,7 +129,7 @@ public class TraceCheckerTests
 
     [Theory]
     [InlineData(0x1_0000_0000, 0x1_0000_0001, null)]
-    [InlineData(0x1_0000_0001, 0x1_0000_0001, null)]                     // an entry that takes no number
+    [InlineData(0x1_0000_0001, 0x1_0000_0001, null)]                     // an entry that consumes no zxid
     [InlineData(0x1_0000_0005, 0x2_0000_0000, null)]
     [InlineData(0x1_0000_0005, 0x1_0000_0004, "Member 1 is at zxid 0x100000004 after 0x100000005 (entry 2).")]
     [InlineData(0x1_0000_0001, 0x1_0000_0003, "Member 1 went from zxid 0x100000001 to 0x100000003 by one entry (2).")]
@@ -184,7 +184,7 @@ public class TraceCheckerTests
         var checker = new CommitRule();
         checker.Committed(A, new(1), new(1), 1);
         checker.Became(A, Role.Leader, new(3), A);
-        checker.Applied(A, Entry(1, 1, 0));   // it knew that before
+        checker.Applied(A, Entry(1, 1, 0));   // committed before it became the leader
         checker.Committed(A, new(2), new(1), 2);
         checker.Committed(A, new(3), new(3), 3);
         checker.Applied(A, Entry(2, 2, 0));

@@ -3,7 +3,7 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The workloads of <see cref="SwarmClients"/> provoke the replies that they exist for, under all checkers.</summary>
+/// <summary>Each workload of <see cref="SwarmClients"/> provokes the error that it targets, and passes all checkers.</summary>
 public class UnusualRequestTests
 {
     [Theory]

@@ -3,7 +3,7 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The lulls and the data that let a run do useful work, and the figures that measure it.</summary>
+/// <summary>Fault-free lulls and filler data let a run do useful work. These tests cover both, and the metrics for that work.</summary>
 public sealed class UsefulWorkTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Simulated witnesses do their work. The swarm shows only that they do no harm.</summary>
+/// <summary>Simulated witnesses close the sessions of dead clients. The swarm checks only that witnesses are safe.</summary>
 public sealed class WitnessWorldTests
 {
     [Theory]

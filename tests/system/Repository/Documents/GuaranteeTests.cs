@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>Each promise in kernel/docs/guarantees.md names its checks, and these exist. So do the planted bugs of checkers.</summary>
+/// <summary>Each guarantee in kernel/docs/guarantees.md names checks that exist, and each liveness property names a planted bug.</summary>
 public sealed partial class GuaranteeTests
 {
     private static readonly string[] Sources =
@@ -38,7 +38,7 @@ public sealed partial class GuaranteeTests
             select row);
     }
 
-    /// <summary>Returns the items of the lists with dashes, each as one line.</summary>
+    /// <summary>Returns the bullet points of guarantees.md, each joined into one line.</summary>
     private static string[] Promises() =>
     [
         .. PromisePattern().Matches(Read("kernel/docs/guarantees.md"))

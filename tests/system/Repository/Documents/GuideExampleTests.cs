@@ -3,7 +3,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The programs in other languages and the transcripts of the guides, against a server process.</summary>
+/// <summary>Runs the guides' console transcripts and non-.NET programs against a server process.</summary>
 [Slow]
 public sealed class GuideExampleTests(QuorateFixture quorate) : IClassFixture<QuorateFixture>, IDisposable
 {

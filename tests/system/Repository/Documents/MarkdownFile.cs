@@ -8,7 +8,7 @@ internal sealed partial class MarkdownFile
 {
     private static readonly string[] Ignored = ["bin", "obj", ".git", "node_modules", "artifacts", "BenchmarkDotNet.Artifacts"];
 
-    /// <summary>Further down, these are names of folders with sources.</summary>
+    /// <summary>Ignored only in the repository root, because source directories deeper in the tree have the same names.</summary>
     private static readonly string[] IgnoredInRoot = ["packages", "data"];
 
     private MarkdownFile(string path)

@@ -6,7 +6,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The reference of the metrics is made from the page for Prometheus.</summary>
+/// <summary>The metrics reference is generated from the Prometheus metrics page.</summary>
 public sealed partial class MetricsReferenceTests
 {
     private const string TableStart = "|---|---|---|---|\n";
@@ -33,7 +33,7 @@ public sealed partial class MetricsReferenceTests
         Assert.All(rows, static row => Assert.Contains(row.Value, Reference.Text, StringComparison.Ordinal));
     }
 
-    /// <summary>No server has all metrics at once, so the page gets a state in which each has a value.</summary>
+    /// <summary>Renders the page from a made-up state, because no real server reports all metrics simultaneously.</summary>
     private static async Task<string> PageWithAllMetrics()
     {
         using var folder = new TempFolder();
@@ -43,7 +43,7 @@ public sealed partial class MetricsReferenceTests
         var state = new MetricsPage.State(IsServing: true, "leader", new ServerId(1), DiskBytes: default, values, Unconnected: 0);
         while (true)
         {
-            // The page leaves the disk out until the disk has answered.
+            // The page omits the disk metrics until the free-space query has completed.
             var text = Encoding.UTF8.GetString((await page.Make(state)).Body.Span);
             if (text.Contains("quorate_disk_free_bytes", StringComparison.Ordinal))
                 return text;

@@ -4,7 +4,7 @@ using Quorate.Simulation.Stories;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The links to moments of quorate play.</summary>
+/// <summary>Checks the documents' deep links into the stories of <c>quorate play</c>.</summary>
 public sealed partial class PlayLinkTests
 {
     [Fact]

@@ -24,7 +24,7 @@ public sealed class PythonExampleTests
         try
         {
             await PythonPrints("['http://10.0.0.8:8080']");
-            // The program would end at once. These lines keep its instance registered until Python has read it.
+            // The example would exit immediately. The added lines keep its instance registered until Python has seen it.
             var csharp = SnippetProcess.Run(MarkdownFile.Of("README.md").Snippets.First() + $"""
                 Console.WriteLine(orders.Pick()?.Endpoint);
                 while (File.Exists(@"{folder.Write("running", "")}"))

@@ -33,7 +33,7 @@ public sealed partial class ReferenceTests
         var documents = Directory.GetFiles(package.Path, "*.md", SearchOption.AllDirectories).Select(static it => MarkdownFile.Find(it)!);
         Assert.True(documents.Sum(static document => document.Links.Count()) > 100);
         CheckLinks(documents);
-        // A rule such as RULE:[2:$1](name) looks like a link.
+        // Link rewriting must leave code unchanged, even if it looks like a link, as RULE:[2:$1](name) does.
         foreach (var copy in documents)
         {
             var original = MarkdownFile.Find(Path.Combine(DotnetCommand.Root, Path.GetRelativePath(package.Path, copy.Path)))!;

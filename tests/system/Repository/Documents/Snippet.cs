@@ -43,7 +43,7 @@ internal static class Snippet
         static Task RunBatchesWhileLeading(Leadership leadership, ChaosResource ledger, TimeProvider time) => Task.CompletedTask;
         """;
 
-    /// <summary>The folder with the packages that only the tests of the integrations use.</summary>
+    /// <summary>The output directory of the integration tests, which has the assemblies that only those tests reference.</summary>
     public static readonly string Integrations =
         Path.GetDirectoryName(QuorateProcess.FileOf("tests/integrations", "Quorate.Tests.Integrations"))!;
 
@@ -60,7 +60,7 @@ internal static class Snippet
     public static byte[] Program(string code) =>
         Emit(code, OutputKind.ConsoleApplication, out var errors) ?? throw new InvalidDataException(errors);
 
-    /// <summary>Makes a program of statements: adds the usual usings, and the connection and the builder that they assume.</summary>
+    /// <summary>Turns statements into a program by adding the usings, connection and builder that they assume.</summary>
     public static string Complete(string code)
     {
         var lines = code.Split('\n').ToLookup(IsUsing);

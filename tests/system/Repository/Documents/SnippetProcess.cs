@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>A program from a document, in a process and a folder of its own.</summary>
+/// <summary>Runs an example program from a document in its own process and directory.</summary>
 internal static class SnippetProcess
 {
     /// <summary>Runs a program until it ends, or until its host has started. Returns the lines that it has printed.</summary>

@@ -6,7 +6,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>What IntelliSense and the API reference show.</summary>
+/// <summary>Checks the XML documentation that IntelliSense and the API reference show.</summary>
 public sealed class SummaryTests
 {
     [Theory]

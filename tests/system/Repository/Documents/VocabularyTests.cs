@@ -4,7 +4,7 @@ using Quorate.Hosts.Embedded;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>A release freezes some names. They use the words of the guides, and not those that the glossary lists for the code.</summary>
+/// <summary>Public names cannot change after a release, so they must use the guides' terms, not the code's internal ones.</summary>
 public sealed partial class VocabularyTests
 {
     [Fact]

@@ -4,7 +4,9 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The programs of the guide to witnesses, killed while they hold their lock, with the commands of the deployment files.</summary>
+/// <summary>
+/// Kills the witness guide's example programs while they hold a lock. The witness runs with the arguments from the deployment files.
+/// </summary>
 [Slow]
 public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture zooKeeper)
     : IClassFixture<QuorateFixture>, IClassFixture<ZooKeeperFixture>
@@ -43,13 +45,16 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         Assert.Equal(0, await witness.Exit(cancel));
     }
 
-    /// <summary>QEMU shows a forked process the start time of its parent there, which looks like a reused pid.</summary>
+    /// <summary>Under QEMU, /proc/self/stat of a forked process has the parent's start time, which looks like a reused pid.</summary>
     [Fact]
     public void No_example_reads_the_file_that_an_emulator_makes_up() => Assert.DoesNotContain(
         File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md")).Split("```"),
         static block => !block.StartsWith('\n') && block.Contains("/proc/self/stat", StringComparison.Ordinal));
 
-    /// <summary>Else an earlier example leaves containers. Kazoo fails if the server deletes one while it creates the path.</summary>
+    /// <summary>
+    /// Creates the lock path as persistent znodes. Otherwise an earlier example leaves container znodes, and kazoo fails if the server
+    /// deletes one while kazoo is creating the path.
+    /// </summary>
     private static async Task CreateQueue(string endpoint)
     {
         await using var client = await QuorateSession.ConnectAsync(endpoint, Cancel);
@@ -78,7 +83,10 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         }
     }
 
-    /// <summary>Linux cuts the name of a process after 15 bytes, also within a character. So both programs take such a name.</summary>
+    /// <summary>
+    /// Linux truncates a process name to 15 bytes, even in the middle of a character. The Python and Java programs therefore run with a
+    /// name that is invalid UTF-8.
+    /// </summary>
     private static ProcessStartInfo Python(string program)
     {
         Tools.NeedKazoo();

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Repository.Fuzzing;
 
-/// <summary>The inputs of the fuzzer, which include each of its findings (tests/fuzz/README.md). They need no AFL++.</summary>
+/// <summary>Replays the fuzzing corpus, which includes every past finding (tests/fuzz/README.md), without AFL++.</summary>
 public class CorpusTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.Repository.Layout;
 
-/// <summary>The directory of a test says in which program and namespace it is (tests/README.md).</summary>
+/// <summary>A test's directory determines its project and namespace (tests/README.md).</summary>
 public sealed class DirectoryTests
 {
     [Theory]

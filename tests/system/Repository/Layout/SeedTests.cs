@@ -2,7 +2,7 @@ using CsCheck;
 
 namespace Quorate.Tests.Repository.Layout;
 
-/// <summary>A property has the same cases in every run.</summary>
+/// <summary>Property-based tests generate the same cases in every run.</summary>
 public sealed class SeedTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Quorate.Mutation;
 
 namespace Quorate.Tests.Repository.Mutations;
 
-/// <summary>What a campaign of mutation testing counts as a kill, and how it survives its workers and its own interruption.</summary>
+/// <summary>When mutation testing counts a mutant as killed, and how a campaign survives worker crashes and interruptions.</summary>
 public sealed class CampaignTests
 {
     private static readonly int[] All = [.. Enumerable.Range(0, 8)];

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Repository.Packages;
 
-/// <summary>The build date is a date, whatever git prints.</summary>
+/// <summary>The generated build date is correct even if git prints extra output or has no commit.</summary>
 [Slow]
 public sealed class BuildDateTests
 {

@@ -88,7 +88,7 @@ public sealed partial class PackageTests
         Assert.Contains("<description>", nuspec, StringComparison.Ordinal);
         Assert.Contains("PACKAGE.md", names);
         Assert.True(File.Exists(Path.ChangeExtension(package, ".snupkg")), $"{package} has no symbols");
-        // The packages use internals of each other, so no other version may take the place of one of them.
+        // The packages use each other's internals, so they must depend on exact versions.
         foreach (Match dependency in OwnDependency().Matches(nuspec))
             Assert.Equal($"[{Version(package)}]", dependency.Groups["version"].Value);
         if (Id(package) == "Quorate.Hosts.Server")

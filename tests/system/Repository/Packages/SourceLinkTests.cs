@@ -6,7 +6,7 @@ using System.Text;
 namespace Quorate.Tests.Repository.Packages;
 
 /// <summary>
-/// Symbols contain the location of the sources: a package from a repository with a remote leads a debugger to its commit.
+/// Source Link lets a debugger find the sources of the commit from which a package was built.
 /// </summary>
 [Collection("builds")]
 [Slow]

@@ -10,7 +10,7 @@ namespace Quorate.Tests.Repository.Purity;
 /// </summary>
 internal sealed class CompiledAssembly : IDisposable
 {
-    /// <summary>Marks the list of a type's source files in the symbols, which types without code have (Portable PDB).</summary>
+    /// <summary>The Portable PDB record kind that lists the source files of a type without method bodies.</summary>
     private static readonly Guid TypeDocuments = new("932E74BC-DBA9-4478-8D46-0F32A7BAB3D3");
 
     private readonly PEReader _file;
@@ -37,7 +37,7 @@ internal sealed class CompiledAssembly : IDisposable
     public IReadOnlyList<string> ReferencedMembers => Sorted(_metadata.MemberReferences.Select(NameOf).OfType<string>());
 
     /// <summary>
-    /// Pairs of types, each outermost, of which the first refers to the second in declaration or code. The first is in this assembly.
+    /// Returns the references from this assembly's types to other types. A nested type counts as its outermost type.
     /// </summary>
     public IReadOnlyList<(TypeName From, TypeName To)> TypeReferences()
     {
@@ -52,7 +52,7 @@ internal sealed class CompiledAssembly : IDisposable
         return [.. pairs.Order()];
     }
 
-    /// <summary>The members of other assemblies that some outermost types use, as Namespace.Type::Member.</summary>
+    /// <summary>Returns the external members that the given top-level types use, as Namespace.Type::Member.</summary>
     public IReadOnlyList<string> MembersUsedBy(IReadOnlySet<TypeName> types)
     {
         var walk = new TypeWalk(_file, _metadata);

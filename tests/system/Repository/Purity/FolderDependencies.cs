@@ -11,14 +11,14 @@ internal static class FolderDependencies
     /// <summary>The folder of the server itself. It connects the others, and has types that all of them may use.</summary>
     private const string Server = "server";
 
-    /// <summary>The tools for data folders. They may refer to all folders, and no folder below refers to them.</summary>
+    /// <summary>The offline tools for data directories. They may refer to any kernel folder, but no lower layer may use them.</summary>
     private const string Tools = "server/tools";
 
     private const string Primitives = "core/primitives", Wire = "core/wire", Client = "core/client";
     private const string Admission = "server/admission", Storage = "server/storage", Consensus = "server/consensus", Tree = "server/tree";
     private const string StateMachine = "server/statemachine", Frontend = "server/frontend", Member = "server/member";
 
-    /// <summary>What only the server itself may refer to, and hosts.</summary>
+    /// <summary>The top-level types that only the server folder, the tools and the hosts may refer to.</summary>
     private static readonly string[] Wiring = ["Server", "Driver`1", "IPorts", "ClientScheduler`1", "IClientPorts", "ScheduledConnection"];
 
     /// <summary>The parts of the kernel, and the other parts to which each may refer.</summary>
@@ -73,7 +73,7 @@ internal static class FolderDependencies
         kernel.SelectMany(static assembly => assembly.Folders()).ToDictionary(
             static pair => pair.Key, static pair => pair.Value[(pair.Value.LastIndexOf(Root, StringComparison.Ordinal) + Root.Length)..]);
 
-    /// <summary>Returns whether a type in one folder may refer to a type in another. A folder that no table has may not.</summary>
+    /// <summary>Returns whether a type in one folder may refer to a type in another. Unlisted folders are denied.</summary>
     public static bool MayRefer(string from, string to)
     {
         if (from is Server or Tools || from == to)
@@ -96,7 +96,7 @@ internal static class FolderDependencies
 
     private static string PartOf(string folder) => string.Join('/', folder.Split('/').Take(2));
 
-    /// <summary>Returns the height of a folder in its part; null if the folder has no place yet.</summary>
+    /// <summary>Returns the layer number of a folder within its part, or null if <c>Layers</c> does not list it.</summary>
     private static int? LayerOf(string folder)
     {
         var part = PartOf(folder);

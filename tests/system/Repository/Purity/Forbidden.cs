@@ -50,7 +50,7 @@ internal static class Forbidden
         .. assembly.ReferencedMembers.Where(Members.Contains),
     ];
 
-    /// <summary>Returns the forbidden types and members that some types of an assembly use themselves.</summary>
+    /// <summary>Returns the forbidden types and members that the given types use directly.</summary>
     public static IReadOnlyList<string> UsedBy(CompiledAssembly assembly, IReadOnlySet<TypeName> types) =>
     [
         .. assembly.TypeReferences().Where(pair => types.Contains(pair.From)).Select(static pair => $"{pair.To}").Where(IsForbiddenType),

@@ -45,7 +45,7 @@ public sealed class HostLayerTests
         return upward;
     }
 
-    /// <summary>Returns the folder of each type, from hosts/ on.</summary>
+    /// <summary>Returns the folder of each type, relative to hosts/.</summary>
     private static Dictionary<TypeName, string> Folders(params CompiledAssembly[] assemblies)
     {
         var folders = new Dictionary<TypeName, string>();

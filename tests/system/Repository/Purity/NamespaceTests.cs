@@ -43,7 +43,7 @@ public sealed class NamespaceTests
         _ => [],
     };
 
-    /// <summary>A type without its arguments, and these.</summary>
+    /// <summary>Splits a type into its generic definition and its type arguments, recursively.</summary>
     private static IEnumerable<Type> Parts(Type type) => type switch
     {
         { HasElementType: true } => Parts(type.GetElementType()!),

@@ -46,7 +46,7 @@ public sealed class PurityTests
         Assert.DoesNotContain(Assembly.Load(name).GetTypes(), static type =>
             type.Name.StartsWith("Bug", StringComparison.Ordinal) || type.Name.StartsWith("Planted", StringComparison.Ordinal));
 
-    /// <summary>The sources show nothing of the planted bugs either: those are in tests/planted-bugs/patches.</summary>
+    /// <summary>Planted bugs belong in tests/planted-bugs/patches, not in <c>#if</c> blocks of the shipped sources.</summary>
     [Fact]
     public void Shipped_sources_have_no_conditional_code()
     {

@@ -79,7 +79,7 @@ internal sealed class TypeWalk(PEReader file, MetadataReader metadata) : ISignat
         }
     }
 
-    // Signatures are decoded for the types in them: the first and the third method record these, and the others only have to exist.
+    // Signature decoder callbacks. Only type definitions and references are recorded; the interface requires the other methods.
     public bool GetTypeFromDefinition(MetadataReader reader, TypeDefinitionHandle handle, byte rawTypeKind) => _found.Add(handle);
 
     public bool GetTypeFromSpecification(MetadataReader reader, bool genericContext, TypeSpecificationHandle handle, byte rawTypeKind) =>

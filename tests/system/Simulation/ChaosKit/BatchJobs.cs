@@ -19,7 +19,7 @@ internal static class BatchJobs
         }
     }
 
-    /// <summary>Acts only while the session certainly exists, and becomes a candidate again after its end.</summary>
+    /// <summary>Acts only while the session is certainly alive, and rejoins the election after the session expires.</summary>
     public static async Task Careful(ChaosComputer computer, ChaosEnsemble ensemble, ChaosResource ledger)
     {
         while (true)

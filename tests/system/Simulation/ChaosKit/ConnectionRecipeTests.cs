@@ -145,7 +145,7 @@ public class ConnectionRecipeTests
         }
     }
 
-    /// <summary>Runs each program on its own computer. All must reach their end without a restart.</summary>
+    /// <summary>Runs each program on its own machine, and asserts that all finish without a restart.</summary>
     private static void Run(string fault, params Func<QuorateConnection, Task>[] programs) => Chaos.Replay(
         $"seed 1\nmembers 1\n{string.Concat(programs.Select(static (_, i) => $"client {i + 1} program=app-{i}\n"))}{fault}", async world =>
         {

@@ -48,7 +48,7 @@ public class CutOffLeaderTests
             }
             catch (QuorateException)
             {
-                // While it leads, it tries again, possibly without a connection.
+                // Retry while still the leader, even if disconnected.
             }
         var late = client.Now - leadership.Handle.Deadline;
         if (late > 2 * Pause)

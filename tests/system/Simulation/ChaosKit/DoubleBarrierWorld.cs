@@ -7,8 +7,8 @@ namespace Quorate.Tests.Simulation.ChaosKit;
 /// parties must be inside when one has entered, and none may leave before the others do.
 /// </summary>
 /// <remarks>
-/// The test records the parties outside of the simulated world, in the order of the events. A party that crashes records nothing. It counts
-/// as inside until it has entered again after the restart, or until its session may have expired, whichever accuses less.
+/// The test records entries and exits outside the simulated world, in event order. A party that crashes records no exit. It counts as
+/// inside until it enters again after its restart, or until its session may have expired, whichever avoids a false alarm.
 /// </remarks>
 internal sealed class DoubleBarrierWorld
 {
@@ -29,7 +29,7 @@ internal sealed class DoubleBarrierWorld
 
         public int Entered { get; set; }
 
-        /// <summary>The number of the event with which it started to leave or was known to be gone; 0 before that.</summary>
+        /// <summary>The event number at which the party started to leave or was known to be gone; 0 until then.</summary>
         public int Ended { get; set; }
 
         public bool IsCertainToLive => client.Now < client.FenceAt;
@@ -164,7 +164,7 @@ internal sealed class DoubleBarrierWorld
                 }
                 catch (NoNodeException)
                 {
-                    // It has left.
+                    // The party has already left.
                 }
         }
     }

@@ -80,7 +80,7 @@ public class EscapeTests
         Assert.StartsWith("a is blocking the simulation", found.Message, StringComparison.Ordinal);
     }
 
-#pragma warning disable xUnit1051, CA2007, CA2008, CA1031   // What is done here is what must not be done.
+#pragma warning disable xUnit1051, CA2007, CA2008, CA1031   // These methods break the rules on purpose.
     private static Task Leave(string way, ChaosComputer computer) => way switch
     {
         nameof(RealDelay) => RealDelay(),

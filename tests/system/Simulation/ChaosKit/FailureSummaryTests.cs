@@ -3,7 +3,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>What a failed run tells about an application that forgets to check its lease.</summary>
+/// <summary>The failure report for an application that forgets to check its lease.</summary>
 public class FailureSummaryTests
 {
     private const string Scenario = """

@@ -3,8 +3,8 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>
-/// Incidents of other services in recipes that are ordinary code of the client here. Each is a world of the chaos kit: it passes with the
-/// client's recipe, and fails with the mistake of the incident. The names begin with the number of the incident.
+/// Incidents of other services that concern client-side recipes. Each is a chaos kit world that passes with Quorate's recipe, and fails
+/// with the bug that caused the incident. Test names begin with the incident number.
 /// </summary>
 [Slow]
 public class IncidentTests
@@ -40,7 +40,7 @@ public class IncidentTests
     public void S_55_a_cache_that_does_not_read_again_is_found() =>
         Caught("Kept", static world => TreeCacheWorld.World(world, TreeCacheWorld.WithoutRereading));
 
-    /// <summary>Asserts that one of the first seeds finds the mistake, and names the requirement.</summary>
+    /// <summary>Asserts that one of the first seeds fails with the given requirement.</summary>
     private static void Caught(string verdict, Func<ChaosWorld, Task> world)
     {
         for (ulong seed = 1; seed <= SeedsOfMistakes; seed++)

@@ -2,7 +2,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>The keys of a database, invariants, and scenarios that fail because of their bug.</summary>
+/// <summary>The chaos kit's per-key fencing, continuously checked invariants, and shrunk scenarios.</summary>
 public class InvariantTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

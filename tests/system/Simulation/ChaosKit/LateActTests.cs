@@ -3,7 +3,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Acts that arrive later, even if their sender has crashed. They are checked when they are sent and when they arrive.</summary>
+/// <summary>Delayed requests to a resource arrive even if the sender has crashed. They are checked on sending and on arrival.</summary>
 public class LateActTests
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(20);

@@ -212,7 +212,7 @@ public class OwnCodeTests
         }));
         Assert.Contains("time passes only during those", stuck.Message, StringComparison.Ordinal);
 
-#pragma warning disable CA2012   // Not to await is what the compiler warns of, and what the kit finds if the warning is ignored.
+#pragma warning disable CA2012   // The awaits are missing on purpose: the chaos kit must detect that.
         Assert.Contains("world.StormAsync is not awaited", Refusal(static world =>
         {
             world.Computer("a").Run(static _ => Task.CompletedTask);

@@ -6,7 +6,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>
-/// Calls of real time or random numbers leave no trace at run time. They are found in the compiled code, and the error names the method.
+/// Calls to the real clock or to random sources cannot be observed at run time, so the chaos kit scans the compiled code for them.
 /// </summary>
 public class ReadCodeTests
 {
@@ -178,7 +178,7 @@ public class ReadCodeTests
     }
 }
 
-/// <summary>Uses real time, but not in the simulation.</summary>
+/// <summary>Contains a call to the real clock that the simulation never executes.</summary>
 file static class Trusted
 {
     public static Task Wait(ChaosComputer computer, bool real) =>

@@ -5,7 +5,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The end of a run uses each member that can start, and a failure there says who waits for what.</summary>
+/// <summary>The last phase of a run exercises every member that can start, and a liveness failure reports the blocked wait.</summary>
 public sealed class AvailabilityTests
 {
     private const string Small = """

@@ -7,7 +7,9 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>Three recorded clients with a real single server in virtual time, and all checkers. The test can falsify one event.</summary>
+/// <summary>
+/// Runs three recorded clients against a real standalone server in virtual time, with all history checkers. A test can falsify one event.
+/// </summary>
 internal sealed class CheckedServer : ITrace
 {
     private sealed class Client(int number, ClientTap tap)

@@ -33,10 +33,10 @@ internal sealed class HistoryBuilder
 
     public HistoryCheckers HistoryCheckers { get; }
 
-    /// <summary>The time since when the servers do not read from any connection, or null.</summary>
+    /// <summary>When the servers stopped reading from all connections, or null if they are reading.</summary>
     public TrueTime? ThrottledSince { get; set; }
 
-    /// <summary>The time so far without a working leader.</summary>
+    /// <summary>The total time without a working leader.</summary>
     public TimeSpan Unled { get; set; }
 
     /// <summary>The identities in the next entries.</summary>
@@ -196,7 +196,7 @@ internal sealed class HistoryClient(HistoryBuilder stage, int number, SessionId 
         new ObservedSession(number, what, session, Connection, Server, TimeSpan.FromMilliseconds(timeout), asked, stage.Pass()));
 }
 
-/// <summary>Short functions for requests.</summary>
+/// <summary>Shorthand constructors for requests.</summary>
 internal static class Requests
 {
     public static Request Create(string path, string data = "", int flags = 0) =>

@@ -66,7 +66,7 @@ public sealed class StateCheckTests
         Assert.Equal(nameof(Baseline), world.Checkers.Violation?.Checker);
     }
 
-    /// <summary>Returns a world with an inconsistency that no client can notice: a peer that differs from its member.</summary>
+    /// <summary>Returns a world with an inconsistency that no client can notice: a Raft peer disagrees with the membership.</summary>
     private static World WithBrokenInvariant()
     {
         var world = RunUntilBrokenAt(new(Small));

@@ -28,7 +28,7 @@ public class WorldCheckerTests
     private static TrueTime After(TimeSpan span) => TrueTime.Start + span;
 
     /// <summary>
-    /// BoundedMemory: the limit includes what all peers may have sent to a suspended member, and the snapshots in transit.
+    /// The limit of <c>BoundedMemory</c> allows for the data that peers may have sent to a paused member, and for snapshots in transit.
     /// </summary>
     [Theory]
     [InlineData(0, null)]
@@ -158,7 +158,7 @@ public class WorldCheckerTests
             world.Network.Cut(world.Actors[0].Node, member);
     }), StringComparison.Ordinal);
 
-    /// <summary>During a storm, no member has to come to rest.</summary>
+    /// <summary>The cluster need not become quiescent while faults are still being injected.</summary>
     [Fact]
     public void A_run_that_ends_in_the_storm_is_not_checked_for_rest()
     {
@@ -170,7 +170,7 @@ public class WorldCheckerTests
         Assert.Null(checker.Finding);
     }
 
-    /// <summary>Starts a calm with an error in the world.</summary>
+    /// <summary>Injects a problem at the start of the calm, and returns the finding of the <c>Rest</c> checker.</summary>
     private static string? RestFinding(Scenario scenario, Action<World> spoil)
     {
         var world = new World(scenario, checkers: []);

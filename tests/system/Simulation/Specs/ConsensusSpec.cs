@@ -13,7 +13,7 @@ internal enum SpecFault { Wipe, Corruption, LoseTarget }
 /// <param name="Terms">The last term.</param>
 internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
 {
-    /// <summary>The voters that a reconfig asks for. They are at least two, since a sole voter starts elections by itself.</summary>
+    /// <summary>The target voters of a reconfig. There are at least two, because a sole voter starts elections by itself.</summary>
     public ServerSet Goal { get; init; } = Founders;
 
     public int Writes { get; init; }
@@ -138,8 +138,8 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     }
 
     /// <summary>
-    /// Returns whether a leader can contact a server. What a server under another disk id takes from a probe depends on where the leader
-    /// probes, which is not modelled. With an empty log it takes nothing.
+    /// Returns whether a leader can contact a server. If the server's disk id differs from the membership's, the entries that it accepts
+    /// depend on the probe index, which is not modelled. Such a server is therefore contacted only if its log is empty.
     /// </summary>
     private static bool MayReplicate(ConsensusState state, (int From, int To) pair) =>
         state[pair.From] is { Leads: true, Membership: var membership } && membership.Has(pair.To)
@@ -172,7 +172,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         state = state.With(to, state[to].Store(leader.Log, state[from].Commit));
         if (!follower.HasLostTarget || !leader.IsEstablished || !leader.Membership.IsQuorum(known.Confirmers.With(from)))
             return state;
-        // The repair ends. What the follower has acknowledged counts now, and may commit entries.
+        // The repair is complete, so the follower's acknowledgements count again and may commit entries.
         state = state.With(to, state[to] with { HasLostTarget = false }).With(from, state[from] with { Leadership = new(known.Match) });
         state = Commit(state, from);
         return MayReplicate(state, pair) ? Replicate(state, pair) : state;

@@ -2,7 +2,7 @@ using CsCheck;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>Each test searches a world completely, and compares the shipped code with the model in every transition.</summary>
+/// <summary>Each test explores a small model exhaustively, and compares the shipped code with it after every transition.</summary>
 public class ConsensusSpecTests(ITestOutputHelper output)
 {
     private static readonly ServerSet Three = ServerSet.Of(1, 2, 3);

@@ -46,7 +46,7 @@ internal readonly record struct SpecMembership(ServerSet Incoming, ServerSet Out
     public override string ToString() => IsJoint ? $"{Incoming} from {Outgoing}" : $"{Incoming}";
 }
 
-/// <summary>A log, as its last entry with the membership as of that entry.</summary>
+/// <summary>A log as a linked list: the last entry, the membership as of that entry, and the preceding log.</summary>
 internal sealed record SpecLog(int Length, int Term, SpecMembership Membership, SpecLog? Before)
 {
     public SpecLog Append(int term, SpecMembership membership) => new(Length + 1, term, membership, this);

@@ -19,7 +19,7 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
     private uint _terms;
     private uint _termBase;   // the first term of an ensemble follows from the wall clock, but the model counts from 1
 
-    /// <summary>The size of a world that holds the run.</summary>
+    /// <summary>Model constants that are large enough for this run.</summary>
     public string Constants => $"Servers={World.Members.Length} Founders={World.Scenario.Members} Terms={_terms} Entries={_entries} "
         + $"Wipes={_diskIds.Count - _seen.Count}";
 
@@ -87,14 +87,14 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
         else if (hasVoted && _seen[now.Vote] is { Role: Role.Candidate } candidate && candidate.Term == now.Term)
             DoGuarded($"Vote({id}, {now.Vote})");
         else if (now.Term != before.Term)
-            Do($"LearnTerm({id}, {Number(now.Term)})");   // also for a vote in an election that is over
+            Do($"LearnTerm({id}, {Number(now.Term)})");   // also covers a vote in an election that has already ended
         if (now.Role == Role.Leader && before.Role != Role.Leader)
             DoGuarded($"Lead({id})");
     }
 
     private void Leading(ServerId id, Seen before, Seen now)
     {
-        // An acknowledgement commits by the membership before the entries that the same batch appends.
+        // Commit first: the quorum is that of the membership before this batch's new entries.
         if (now.Commit > before.Commit)
             DoGuarded($"Commit({id}, {now.Commit})");
         var membership = before.Membership!;

@@ -13,7 +13,7 @@ namespace Quorate.Tests.Simulation.Specs;
 /// <param name="Timer">The seconds until its session may be closed if it stays silent.</param>
 /// <param name="IsLinked">Whether it has a connection.</param>
 /// <param name="IsPaused">Whether it is suspended.</param>
-/// <param name="IsLeader">Whether it was elected and does not know of an end.</param>
+/// <param name="IsLeader">Whether it was elected and still believes that it leads.</param>
 /// <param name="IsLeaving">Whether it has resigned, but its znode still exists.</param>
 /// <param name="IsExpired">Whether its session has expired without its knowledge.</param>
 /// <param name="InTransit">The token of a write that it has decided on and the resource has not received.</param>

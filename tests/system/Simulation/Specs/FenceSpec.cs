@@ -25,10 +25,10 @@ public enum RequestStage : byte
 /// <param name="Age">The time since it was sent, by the client's clock, up to the length of the lease.</param>
 /// <param name="Fence">The rest of the client's lease, by its clock.</param>
 /// <param name="Timer">The silence after which the leader may close the session, by the leader's clock.</param>
-/// <param name="Lag">How long the client's clock must run true before it may lose another second.</param>
-/// <param name="Lead">How long the leader's clock must run true before it may gain another second.</param>
+/// <param name="Lag">How long the client's clock must run accurately before it may lose another second.</param>
+/// <param name="Lead">How long the leader's clock must run accurately before it may gain another second.</param>
 /// <param name="IsProposed">Whether the end of the session is in the log.</param>
-/// <param name="Refuses">Whether the leader accepts no more signs of life for the session.</param>
+/// <param name="Refuses">Whether the leader rejects further touches of the session.</param>
 /// <param name="IsClosed">Whether the session has ended.</param>
 public readonly record struct FenceState(
     RequestStage Stage, bool IsAttach, int Age, int Fence, int Timer, int Lag, int Lead, bool IsProposed, bool Refuses, bool IsClosed);
@@ -108,8 +108,8 @@ public static class FenceSpec
         state with { IsClosed = true, IsProposed = false, Stage = RequestStage.Disconnected, IsAttach = false, Age = 0 };
 
     /// <summary>
-    /// Elects another leader. The requests that the former leader had recorded but not confirmed are forwarded to it. A close by the former
-    /// leader is applied first of all or never. The new leader's clock may gain its second at once.
+    /// Elects a new leader, which receives the requests that the old one had recorded but not confirmed. A close proposed by the old leader
+    /// is applied first or never. The new leader's clock may gain a second immediately.
     /// </summary>
     private static FenceState Elect(FenceState state) => state with
     {

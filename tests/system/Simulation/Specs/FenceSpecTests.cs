@@ -92,7 +92,7 @@ public class FenceSpecTests(ITestOutputHelper output)
                     _expiry.Begin(_sessions, At(_leader));
                     return null;
                 default:
-                    return null;   // events between the two have no counterpart
+                    return null;   // the other actions change neither the client's nor the leader's timers
             }
         }
 

@@ -93,7 +93,7 @@ public static class LockSpec
         return state;
     }
 
-    /// <summary>Returns the state with the changes of one client.</summary>
+    /// <summary>Applies a change to the client whose queue number differs between the two states.</summary>
     private static LockState With(in LockState before, in LockState after, Func<LockState, LockClient, LockClient> change)
     {
         foreach (var client in Clients)

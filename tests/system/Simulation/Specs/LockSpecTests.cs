@@ -62,7 +62,7 @@ public class LockSpecTests(ITestOutputHelper output)
                     _queue.Remove(client!.Name!);
                     break;
             }
-            // First the client that acts, then those that can continue because of it.
+            // Run the acting client first, and then the clients that it may have unblocked.
             Run(ref client);
             for (var other = 0; other < _contenders.Length; other++)
                 Run(ref _contenders[other]);

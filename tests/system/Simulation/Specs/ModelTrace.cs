@@ -6,7 +6,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>A run of the simulator as statements of a Murphi model. It only translates changes of state: the model checks them.</summary>
+/// <summary>Translates the state changes of a simulator run into statements that a Murphi model checks.</summary>
 internal abstract class ModelTrace(string scenario)
 {
     public List<string> Steps { get; } = [];

@@ -16,7 +16,7 @@ public class MurphiTests
     [InlineData("fence", "Timeout=6")]
     public Task The_properties_hold(string model, string world) => Murphi.AssertHolds(model, world);
 
-    /// <summary>Each case compiles a checker, which takes two seconds for consensus. So some cases run only on request.</summary>
+    /// <summary>Each consensus case takes two seconds to compile its verifier, so some cases run only on request.</summary>
     [Theory]
     [InlineData("consensus", "Kept=1", "JointElection", TwoLeaders)]
     [InlineData("consensus", "Kept=1", "JointCommit", LostEntry)]

@@ -60,7 +60,7 @@ internal sealed class ShippedConsensus
         }
     }
 
-    /// <summary>Lets two servers talk while time stands still. A link that opens causes a probe, and one that closes a heartbeat.</summary>
+    /// <summary>Replicates without advancing time, by toggling the link: link-up triggers a probe, and link-down a heartbeat.</summary>
     private void Replicate(RaftMember leader, RaftMember follower)
     {
         foreach (var up in follower.Raft.IsIntact ? (bool[])[true] : [true, false, true])

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Simulation.Specs;
 /// <summary>The election of <see cref="ElectionSpec"/> with two shipped contenders.</summary>
 internal sealed class ShippedElection
 {
-    // A second of the model is so long that the events within it take no time in comparison.
+    // One model second lasts an hour here, so that the time of the steps within it is negligible.
     private static readonly TimeSpan Second = TimeSpan.FromHours(1), Moment = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Length = Second * ElectionSpec.Length;
 
@@ -22,7 +22,7 @@ internal sealed class ShippedElection
     {
         Take(transition.Action);
         Settle();
-        Settle();   // for a client that waits shortly before it checks again
+        Settle();   // a contender may back off briefly before it checks again
         return Compare(transition.After);
     }
 

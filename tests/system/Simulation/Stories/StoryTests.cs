@@ -6,10 +6,12 @@ using Quorate.Simulation.Stories;
 
 namespace Quorate.Tests.Simulation.Stories;
 
-/// <summary>The stories of quorate play, without a browser: what they claim is true whenever the player presses the button.</summary>
+/// <summary>
+/// Plays the stories of <c>quorate play</c> without a browser. Their claims must hold however long the player waits between moves.
+/// </summary>
 public sealed class StoryTests
 {
-    /// <summary>Numbers of frames for which a player hesitates. They spread over the intervals of pings and turns.</summary>
+    /// <summary>How many frames the player waits before each move, chosen to hit different phases of pings and lock turns.</summary>
     private static readonly int[] Hesitations = [0, 3, 7, 12, 16, 25];
 
     public static TheoryData<string> Names => [.. StoryCatalog.All.Select(static story => story.Name)];
@@ -58,7 +60,7 @@ public sealed class StoryTests
     [Fact]
     public void A_frozen_job_is_replaced_after_its_session_and_a_killed_one_at_once()
     {
-        // The last ping can be a third of the session of 5 s old. The witness and the next job need up to 30 messages of 63 ms.
+        // The last ping is at most a third of the 5 s timeout old. A handover by the witness takes up to 30 messages of 63 ms.
         foreach (var frames in Hesitations.Select(static hesitation => Play("leader", hesitation)))
         {
             Assert.InRange(WithoutHolder("freeze"), 33, 65);

@@ -27,7 +27,7 @@ public class SessionOrderTests
         var lost = a.Ask(Set("/x", "1"));
         a.Apply(lost);
         a.Reconnect(2, lost);
-        a.Apply(lost);                       // with a new number, which no member may assign
+        a.Apply(lost);                       // with a new sequence number, which no member may assign
         var next = a.Ask(Set("/x", "2"));
         a.Return(next, a.Apply(next).Expected!);
         Assert.NotNull(_builder.Finding<SessionOrder>());

@@ -54,7 +54,10 @@ public class ZxidReplayTests
         Assert.NotNull(_builder.Finding<ZxidReplay>());
     }
 
-    /// <summary>While the change runs, a reconfig of the former connection is refused. The reply has the zxid of that refusal.</summary>
+    /// <summary>
+    /// While a reconfig runs, another from the previous connection is rejected. The successful reconfig's reply carries the zxid of that
+    /// rejection.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -5,12 +5,12 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>When progress is due, in worlds with a correct kernel. Planted bugs show what each property finds.</summary>
+/// <summary>When the liveness checker demands progress from a correct kernel. Planted bugs test that it detects violations.</summary>
 public class LivenessTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    /// <summary>Without its notifications, the checker takes each entry for not committed.</summary>
+    /// <summary>The checker is not registered here, so it receives no commit notifications and sees no entry as committed.</summary>
     [Fact]
     public void A_leader_with_followers_that_commits_nothing_is_found() => Assert.Equal("LeaderProgress", Finding([], static _ => { }));
 
@@ -77,7 +77,7 @@ public class LivenessTests
         return world;
     }
 
-    /// <summary>Returns the property that an idle ensemble breaks within half a minute, with an action in each second.</summary>
+    /// <summary>Runs an idle cluster for 30 s, calls an action every second, and returns the violated property, if any.</summary>
     private static string? Finding(IReadOnlyList<Checker>? checkers, Action<World> eachSecond)
     {
         var world = Run("members 3", 3 * Second, checkers);
