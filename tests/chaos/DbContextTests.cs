@@ -55,7 +55,7 @@ public class DbContextTests
         Run(world => Start<Hall>(world, OnPostgreSql<Hall>, hall => SellSlowly(hall, level)), "SELECT Number FROM Seats", seats);
 
     [Theory, InlineData(true), InlineData(false)]
-    public void The_interceptor_of_the_fence_is_kept_and_prevents_the_race(bool isPostgreSql)
+    public void UseDbContext_keeps_the_FencingInterceptor_which_prevents_the_race(bool isPostgreSql)
     {
         var fence = isPostgreSql ? SqlFence.PostgreSql.WithIdleTimeout(Seconds(3)) : SqlFence.SqlServer;
         Run(world => Start<Hall>(world, Add, Sell), "SELECT Number FROM Seats", "1 2");
@@ -114,7 +114,7 @@ public class DbContextTests
     }
 
     [Theory, MemberData(nameof(ReportedNames))]
-    public void What_cannot_be_carried_over_is_reported(string message)
+    public void DbContext_features_that_cannot_be_simulated_are_reported(string message)
     {
         var found = Assert.Throws<ChaosException>(() => Run(Reported[message], "SELECT 1", "1"));
         Assert.Contains(message, found.Message, StringComparison.Ordinal);

@@ -65,7 +65,7 @@ public class ErrorTests
     }
 
     [Theory, MemberData(nameof(DirectCallNames))]
-    public void An_error_that_is_logged_past_the_host_fails_the_run(string call)
+    public void An_error_logged_outside_the_hosts_logging_fails_the_run(string call)
     {
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => Task.Run(() => DirectCalls[call](new FormatException()))));
         Assert.Matches("(?s)app warned: Mail 7 is stuck.*app failed: System.FormatException", found.Story);
@@ -74,7 +74,7 @@ public class ErrorTests
     [Theory]
     [InlineData("No seat.", true)]
     [InlineData("The card is declined.", false)]
-    public void An_error_without_an_exception_fails_the_run_if_it_quotes_one(string reason, bool fails)
+    public void A_logged_error_without_an_exception_fails_the_run_if_it_quotes_a_thrown_exception(string reason, bool fails)
     {
         var found = Record.Exception(() => RunAlone(async () =>
         {
@@ -178,7 +178,7 @@ public class ErrorTests
     [InlineData("http://a", false)]
     [InlineData("http://a:81", true)]
     [InlineData("http://nobody", true)]
-    public void An_instance_that_is_not_up_yet_is_no_bug_of_its_caller(string address, bool fails)
+    public void A_failed_call_is_excused_only_if_its_target_is_still_starting(string address, bool fails)
     {
         var found = Record.Exception(() => Chaos.Replay(seed: 1, async world =>
         {
@@ -251,7 +251,7 @@ public class ErrorTests
     }
 
     [Fact]
-    public void The_story_of_a_lost_item_has_the_lines_that_name_it_and_the_fault_after_them()
+    public void The_failure_summary_shows_log_lines_about_a_lost_item_and_the_fault_that_followed()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Replay(
             "members 1\nclient 1 program=relay\nat 4s crash c1 for 1s keep\n"

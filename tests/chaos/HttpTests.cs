@@ -21,7 +21,7 @@ public class HttpTests
     [InlineData("at 11s reset c2", "HttpRequestException at 11 s")]
     [InlineData("at 11s crash c2 for 1s keep", "TaskCanceledException at 40 s")]
     [InlineData("at 5s crash c2 for 1s keep", "HttpRequestException at 10 s")]
-    public void A_call_meets_the_faults_of_the_network(string fault, string expected)
+    public void Simulated_faults_delay_or_fail_an_HTTP_call(string fault, string expected)
     {
         var outcome = "";
         RunPair(fault, world =>

@@ -21,7 +21,7 @@ public class JobChaosTests
 
     /// <summary>The variable QUORATE_JOB_SEEDS sets the number of seeds.</summary>
     [Fact]
-    public void Under_all_faults_no_run_is_skipped_or_repeated_after_its_completion_or_shared()
+    public void Under_all_faults_no_job_run_is_skipped_repeated_after_completion_or_run_concurrently()
     {
         var seeds = int.Parse(Environment.GetEnvironmentVariable("QUORATE_JOB_SEEDS") ?? "20", CultureInfo.InvariantCulture);
         var runs = 0;
@@ -54,7 +54,7 @@ public class JobChaosTests
     public void A_leader_whose_clock_is_far_behind_hands_the_job_over() => RunOnTime("at 30s jump c1 by -2000000s", delayMax: Seconds(70));
 
     [Fact]
-    public void Runs_that_wait_for_the_clock_of_the_ensemble_are_made_up_when_it_is_right_again() =>
+    public void Runs_delayed_by_a_wrong_cluster_clock_catch_up_once_it_is_corrected() =>
         RunOnTime("at 30s jump 1 by -2000000s\nat 100s jump 1 by 2000000s", delayMax: Seconds(130));
 
     [Theory]
@@ -102,7 +102,7 @@ public class JobChaosTests
     });
 
     [Fact]
-    public void The_default_data_of_a_lock_name_the_simulated_process() => RunAlone(static async () =>
+    public void Default_lock_data_identifies_the_simulated_process() => RunAlone(static async () =>
     {
         await using var connection = new QuorateConnection("member-1");
         await using var lease = await connection.Lock("/lock").AcquireAsync();

@@ -7,7 +7,7 @@ public class PauseTests
     private const string Scenario = "members 1\nclient 1 program=a\nat 5s pause c1 for 30s";
 
     [Theory, InlineData(true, true), InlineData(true, false), InlineData(false, true)]
-    public void The_seed_decides_whether_the_token_is_late_but_MayAct_never_is(bool isApplication, bool waitsForTimer)
+    public void After_a_pause_the_cancellation_token_may_lag_but_MayAct_never_does(bool isApplication, bool waitsForTimer)
     {
         Assert.Equal(["StaleMaster", "passed"], Verdicts(static lease => !lease.CancellationToken.IsCancellationRequested));
         Assert.Equal(["passed"], Verdicts(static lease => lease.MayAct));

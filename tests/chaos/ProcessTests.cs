@@ -37,7 +37,7 @@ public class ProcessTests
     [Theory]
     [InlineData("at 10s pause c1 for 20s", 30)]
     [InlineData("at 10s crash c1 for 5s keep", 35)]
-    public void The_answer_of_a_resource_reaches_only_a_process_that_runs(string fault, int second)
+    public void A_resources_reply_is_not_delivered_to_a_paused_or_crashed_process(string fault, int second)
     {
         ChaosResource answers = null!;
         RunPair(fault, world =>
@@ -74,7 +74,7 @@ public class ProcessTests
     }
 
     [Fact]
-    public void Another_exception_of_a_background_service_fails_the_run()
+    public void An_unexpected_exception_in_a_background_service_fails_the_run()
     {
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => HostOf(_ => throw new FormatException("No number.")).RunAsync()));
         Assert.Matches("(?s)app warned: BackgroundService failed.*app failed: System.FormatException: No number.", found.Story);
@@ -126,7 +126,7 @@ public class ProcessTests
     }
 
     [Fact]
-    public void Required_settings_are_read_after_an_outage_and_followed()
+    public void Required_configuration_follows_changes_and_loads_after_an_outage()
     {
         var seen = new List<string?>();
         RunPair("at 5s kill 1 for 40s\nat 6s crash c1 for 1s keep", world =>

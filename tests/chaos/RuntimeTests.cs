@@ -52,7 +52,7 @@ public class RuntimeTests
     public static TheoryData<string> EscapeNames => [.. Escapes.Keys];
 
     [Theory, MemberData(nameof(BlockNames))]
-    public void A_building_block_runs_in_simulated_time(string name) => RunAlone(async () =>
+    public void Async_and_timer_primitives_run_in_simulated_time(string name) => RunAlone(async () =>
     {
         var watch = Stopwatch.StartNew();
         await Blocks[name]();
@@ -60,7 +60,7 @@ public class RuntimeTests
     });
 
     [Theory, MemberData(nameof(EscapeNames))]
-    public void What_cannot_be_simulated_is_reported_with_its_stack_even_if_the_application_catches_it(string what)
+    public void An_unsupported_call_is_reported_with_its_stack_even_if_the_application_catches_the_error(string what)
     {
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => HostOf(async stopping =>
         {
@@ -130,7 +130,7 @@ public class RuntimeTests
     }
 
     [Fact]
-    public void A_failure_that_does_not_repeat_says_so()
+    public void A_failure_that_does_not_reproduce_is_reported_as_such()
     {
         var runs = 0;
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => runs++ == 0 ? throw new IOException() : Task.CompletedTask));
@@ -158,7 +158,7 @@ public class RuntimeTests
     }
 
     [Fact]
-    public void A_hook_without_effect_is_named()
+    public void The_self_test_reports_a_runtime_hook_that_has_no_effect()
     {
         var failure = Assert.IsType<PlatformNotSupportedException>(RuntimeHooks.Test(new MissingHook()));
         Assert.Matches(@"cannot be simulated on \.NET .*Environment.CpuUsage.*ChaosComputer.Run", failure.Message);

@@ -57,7 +57,7 @@ public class ShopTests
         "worker-1 was paused.*worker-1's lease (ended|expired).*warned: Lost partition-0.*No action on shop/partition-0")]
     [InlineData(Bug.RetryPaysTwice, "orders-1 checkout-1 checkout-2", "", "PaidOnce",
         @"logged: Sending payment (\w+).*logged: Added payment \1.*accepted .REPLACE INTO orders[^\n]*\1.*Payment \1 is stored twice.$")]
-    public void The_story_of_a_planted_bug_shows_its_cause(Bug bug, string computers, string faults, string verdict, string story)
+    public void The_failure_summary_of_a_planted_bug_shows_its_cause(Bug bug, string computers, string faults, string verdict, string story)
     {
         Planted.Active.Value = bug;
         var clients = string.Concat(computers.Split(' ').Select(static (name, index) => $"client {index + 1} program={name}\n"));

@@ -55,7 +55,7 @@ public class ShutdownTests
     }
 
     [Fact]
-    public void An_application_that_a_fault_holds_up_is_killed_and_passes()
+    public void A_shutdown_delayed_by_a_fault_ends_in_a_kill_but_does_not_fail_the_run()
     {
         var leaders = new List<string>();
         RunPair("at 10s restart c1\nat 11s pause c1 for 25s\nat 45s restart c2", world => RunLeaders(world, async leadership =>

@@ -73,14 +73,14 @@ public class SqlTests
     public static TheoryData<string> StartNames => [.. Starts.Keys];
 
     [Theory, MemberData(nameof(RaceNames))]
-    public void A_missing_lock_is_found_with_the_SQL_in_the_story(string name)
+    public void A_missing_lock_is_detected_and_the_failure_summary_shows_the_SQL(string name)
     {
         var found = Assert.Throws<ChaosException>(() => RunBoxes(seed: 1, Races[name]));
         Assert.Matches(@"(?s)INSERT INTO Seats.*VALUES \((\d+).*INSERT INTO Seats.*VALUES \(\1.*Seat \1 is sold twice.$", found.Story);
     }
 
     [Fact]
-    public void Transactions_of_EF_Core_keep_the_invariant_under_all_faults_and_repeat()
+    public void EF_Core_transactions_keep_the_invariant_under_all_faults_and_are_deterministic()
     {
         var histories = new List<string>();
         foreach (var seed in (int[])[1, 2, 1])
@@ -96,7 +96,7 @@ public class SqlTests
     }
 
     [Fact]
-    public void The_run_in_which_EF_Core_builds_a_model_draws_the_same_numbers_as_later_runs()
+    public void Building_an_EF_Core_model_does_not_shift_the_applications_random_numbers()
     {
         var numbers = new HashSet<long>();
         for (var run = 0; run < 2; run++)
@@ -190,7 +190,7 @@ public class SqlTests
     }
 
     [Fact]
-    public void A_transaction_that_has_lost_its_connection_commits_nothing_of_its_rest()
+    public void A_transaction_that_loses_its_connection_is_never_partly_committed()
     {
         var errors = 0;
         RunStorm((world, database) =>
@@ -280,7 +280,7 @@ public class SqlTests
     }, "1 3");
 
     [Fact]
-    public void Savepoints_cancelled_statements_and_readers_that_end_early_have_their_effects() => RunCalm(async database =>
+    public void Savepoints_work_and_cancelled_or_partly_read_statements_still_take_effect() => RunCalm(async database =>
     {
         await using var connection = Open(database);
         await using (var transaction = await connection.BeginTransactionAsync())
@@ -359,7 +359,7 @@ public class SqlTests
     }
 
     [Theory, MemberData(nameof(RefusedNames))]
-    public void What_would_hide_a_race_is_refused_even_if_the_application_catches_it(string what)
+    public void Database_access_that_would_hide_a_race_fails_the_run_even_if_the_error_is_caught(string what)
     {
         var found = Assert.Throws<ChaosException>(() => RunCalm(
             database => HostOf(async stopping =>
@@ -372,7 +372,7 @@ public class SqlTests
     }
 
     [Fact]
-    public void A_function_without_a_host_gets_no_synchronous_statements_and_no_connection_of_the_test()
+    public void Code_without_a_host_may_not_use_synchronous_SQL_or_a_connection_opened_by_the_test()
     {
         Assert.Equal("Escape", Assert.Throws<ChaosException>(() => RunCalm(async database =>
         {

@@ -4,7 +4,7 @@ namespace Quorate.Tests.Hosting;
 public class VersionTests
 {
     [Fact]
-    public void An_application_runs_on_NET_10_and_a_newer_runtime_is_told_so()
+    public void Applications_run_on_NET_10_and_fail_with_a_clear_message_on_newer_runtimes()
     {
         var failure = Record.Exception(static () => RunAlone(static () => Task.CompletedTask));
         if (Environment.Version.Major == 10)

@@ -10,7 +10,7 @@ public class CompletionPumpScenarios
     public void Every_caller_is_completed() => Exploration.Holds(SubmitAndComplete);
 
     [Fact]
-    public void A_pump_that_stops_after_looking_misses_a_completion() =>
+    public void A_pump_that_goes_idle_after_its_last_check_misses_a_completion() =>
         Exploration.Finds(Quorate.Hosts.Tcp.Race.PumpEndsAfterLooking, SubmitAndComplete, "Deadlock");
 
     [Fact]

@@ -15,10 +15,10 @@ public class DeadlineScenarios
         Exploration.Finds(Race.DeadlineWakesNobody, SetEarlierDeadline, "Deadlock");
 
     [Fact]
-    public void A_deadline_that_is_set_while_the_thread_ends_runs() => Exploration.Holds(SetUnderLockOfClient);
+    public void A_timer_set_while_the_deadline_thread_exits_still_fires() => Exploration.Holds(SetUnderLockOfClient);
 
     [Fact]
-    public void A_thread_that_ends_after_looking_misses_a_deadline() =>
+    public void A_deadline_thread_that_records_its_exit_outside_the_lock_misses_a_timer() =>
         Exploration.Finds(Race.DeadlinesEndAfterLooking, SetUnderLockOfClient, "Deadlock");
 
     [Fact]

@@ -27,7 +27,7 @@ public class InlineBatchScenarios
     public void Batches_never_overlap_and_each_input_arrives_once_and_in_order(Ending ending) => Exploration.Holds(() => Serve(ending));
 
     [Fact]
-    public void An_inline_batch_beside_the_kernel_thread_is_found() =>
+    public void An_inline_batch_that_overlaps_the_kernel_thread_is_found() =>
         Exploration.Finds(Race.InlineWhileAwake, () => Serve(Ending.Stops), "out of order");
 
     [Fact]
@@ -46,7 +46,8 @@ public class InlineBatchScenarios
     public void A_consumer_that_wakes_waits_for_the_inline_batch() => Exploration.Holds(WakeDuringInline);
 
     [Fact]
-    public void A_consumer_that_does_not_wait_for_it_is_found() => Exploration.Finds(Race.WakeDuringInline, WakeDuringInline, "overlap");
+    public void A_consumer_that_does_not_wait_for_the_inline_batch_is_found() =>
+        Exploration.Finds(Race.WakeDuringInline, WakeDuringInline, "overlap");
 
     private static async Task Serve(Ending ending)
     {

@@ -16,7 +16,7 @@ public class MailboxScenarios
     public void Every_message_is_taken_once_and_in_the_order_of_its_sender() => Exploration.Holds(PutAndTake);
 
     [Fact]
-    public void A_reader_that_looks_before_it_sleeps_misses_a_message() =>
+    public void A_consumer_that_unlocks_between_checking_and_sleeping_misses_a_wakeup() =>
         Exploration.Finds(Race.SleepAfterLooking, PutAndTake, "Deadlock");
 
     [Fact]

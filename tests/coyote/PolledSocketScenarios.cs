@@ -13,7 +13,7 @@ public class PolledSocketScenarios
     public PolledSocketScenarios() => Assert.SkipUnless(OperatingSystem.IsLinux(), "epoll needs Linux");
 
     [Fact]
-    public void A_receive_ends_once_and_the_poller_forgets_its_socket() => Exploration.Holds(CloseDuringRound);
+    public void Closing_a_socket_during_a_poll_completes_its_receive_exactly_once() => Exploration.Holds(CloseDuringRound);
 
     [Fact]
     public void A_receive_that_ends_twice_is_found() =>

@@ -19,7 +19,7 @@ public class StopScenarios
         Exploration.Finds(Race.CloseForgetsProducers, StopUnderLoad, "Deadlock");
 
     [Fact]
-    public void A_released_connection_continues() => Exploration.Holds(HoldAndRelease);
+    public void A_throttled_connection_resumes_reading_when_it_is_released() => Exploration.Holds(HoldAndRelease);
 
     [Fact]
     public void Holding_a_connection_without_the_lock_is_found() => Exploration.Finds(Race.HoldWithoutLock, HoldAndRelease, "Deadlock");

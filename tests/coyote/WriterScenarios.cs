@@ -12,14 +12,14 @@ public class WriterScenarios
     public void Everything_appended_is_sent_in_order_and_then_the_connection_ends() => Exploration.Holds(AppendAndEnd);
 
     [Fact]
-    public void A_sender_that_stops_after_looking_leaves_bytes_behind() =>
+    public void A_sender_that_records_its_stop_outside_the_lock_leaves_bytes_unsent() =>
         Exploration.Finds(Race.StopAfterLooking, AppendAndEnd, "ended early");
 
     [Fact]
-    public void A_congested_client_is_always_reported_when_it_has_read() => Exploration.Holds(WaitUntilDrained);
+    public void A_congested_connection_always_signals_when_it_has_drained() => Exploration.Holds(WaitUntilDrained);
 
     [Fact]
-    public void Congestion_checked_before_the_subtraction_is_missed() =>
+    public void Checking_congestion_before_subtracting_sent_bytes_loses_the_drained_signal() =>
         Exploration.Finds(Race.CongestionBeforeSubtraction, WaitUntilDrained, "Deadlock");
 
     [Fact]

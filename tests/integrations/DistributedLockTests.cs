@@ -74,7 +74,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
         Cancel, TaskCreationOptions.None, new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler).WaitAsync(HangTimeout, Cancel);
 
     [Fact]
-    public async Task A_released_handle_is_not_lost()
+    public async Task Releasing_a_handle_does_not_cancel_HandleLostToken()
     {
         var handle = (QuorateSynchronizationHandle)await _locks.AcquireLockAsync("x", null, Cancel);
         var lost = handle.HandleLostToken;
@@ -87,7 +87,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_forgotten_handle_is_lost_and_then_released_but_not_by_the_finalizer_thread()
+    public async Task A_garbage_collected_handle_signals_its_loss_on_the_thread_pool_and_then_releases_the_lock()
     {
         var calledBack = new TaskCompletionSource<(bool IsOnPool, bool IsHeld)>(TaskCreationOptions.RunContinuationsAsynchronously);
         var (lost, ended) = await Acquire("x", static handle => (handle.HandleLostToken, handle.Lease.CancellationToken));
@@ -98,7 +98,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_collection_spares_a_reachable_lease_a_released_handle_and_the_locks_of_the_client_itself()
+    public async Task Garbage_collection_does_not_affect_reachable_leases_released_handles_or_native_locks()
     {
         var kept = await Acquire("kept", static handle => handle.Lease);
         var released = await Acquire("released", static handle =>

@@ -6,7 +6,7 @@ namespace Quorate.Tests.Kubernetes;
 public sealed partial class FailureStories
 {
     [Fact]
-    public async Task A_lost_volume_is_replaced_and_while_a_member_is_out_no_upgrade_takes_another()
+    public async Task A_lost_volume_is_replaced_and_upgrades_that_would_lose_the_majority_are_rejected()
     {
         await using var release = await Release.Start("lost-volume");
         var clients = await Workload.Start(release);
@@ -34,7 +34,7 @@ public sealed partial class FailureStories
     }
 
     [Fact]
-    public async Task A_silent_member_costs_no_session()
+    public async Task No_session_expires_when_a_member_drops_all_packets()
     {
         await using var release = await Release.Start("silent-member");
         var applications = release.Applications;

@@ -29,7 +29,7 @@ public sealed class InstallStories
     }
 
     [Fact]
-    public async Task With_only_TLS_and_the_usual_values_a_client_needs_a_certificate_and_the_jobs_do_not()
+    public async Task In_a_TLS_only_install_clients_need_a_certificate_and_the_charts_jobs_do_not()
     {
         await using var release = await Release.Prepare("values");
         var home = release.Home;

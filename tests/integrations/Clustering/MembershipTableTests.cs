@@ -59,7 +59,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Each_read_has_the_rows_of_its_version_while_silos_join()
+    public async Task ReadAll_returns_rows_consistent_with_the_table_version_while_silos_join()
     {
         await Task.WhenAll(Enumerable.Range(0, 4).Select(async writer =>
         {

@@ -47,7 +47,7 @@ public sealed class BalancingTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_computer_that_never_answers_costs_no_call(bool isSuspect)
+    public async Task No_call_fails_because_of_a_host_that_never_accepts_connections(bool isSuspect)
     {
         await using var world = InManualTime();
         await world.Instance("a");
@@ -123,7 +123,7 @@ public sealed class BalancingTests
     }
 
     [Fact]
-    public async Task An_instance_that_hangs_is_ejected_and_its_trial_costs_no_call()
+    public async Task A_hanging_instance_is_ejected_and_probing_it_again_fails_no_call()
     {
         await using var world = InManualTime();
         var (recovered, hanging) = (new TaskCompletionSource(), 0);
@@ -153,7 +153,7 @@ public sealed class BalancingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task The_retries_of_the_resilience_handler_leave_an_instance_that_hangs(bool isAddedFirst)
+    public async Task Resilience_handler_retries_fail_over_from_a_hanging_instance(bool isAddedFirst)
     {
         await using var world = InManualTime();
         await world.Instance("a");

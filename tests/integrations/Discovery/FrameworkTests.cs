@@ -38,7 +38,7 @@ public sealed class FrameworkTests
                     [.. instance.Skip(1).Select(static one => new NamedEndpoint(one.Name == "admin" ? "admin" : "", new(one.Uri)))],
             }, Cancel);
         var ours = await Start(static builder => builder.Services.AddQuorateServiceEndpointProvider());
-        var microsofts = await Start(builder =>
+        var reference = await Start(builder =>
         {
             foreach (var (service, instance, name, uri) in endpoints)
                 builder.Configuration[$"Services:{service}:{name}:{instance}"] = uri;
@@ -49,7 +49,7 @@ public sealed class FrameworkTests
             from name in (string[])["", "_admin.", "_ADMIN.", "_https.", "_unknown."]
             from service in (string[])["plain", "both", "mixed", "absent"]
             select $"{schemes}://{name}{service}")
-            Assert.Equal($"{query} {await Resolved(microsofts, query)}", $"{query} {await Resolved(ours, query)}");
+            Assert.Equal($"{query} {await Resolved(reference, query)}", $"{query} {await Resolved(ours, query)}");
 
         Task<WebApplication> Start(Action<WebApplicationBuilder> configure) => world.Start(builder =>
         {

@@ -25,7 +25,7 @@ public sealed class OutageTests
     }
 
     [Fact]
-    public async Task An_ordinary_host_does_not_need_the_ensemble()
+    public async Task Resolving_an_ordinary_host_name_works_while_the_cluster_is_down()
     {
         await using var world = new Deployment();
         world.Ensemble.Members[0].Kill();
@@ -68,7 +68,7 @@ public sealed class OutageTests
     [InlineData(Http, false, false)]
     [InlineData(Http, true, true)]
     [InlineData(Https, false, true)]
-    public async Task A_suspect_gets_new_connections_only_with_TLS_or_by_choice(string url, bool isChosen, bool connects)
+    public async Task A_suspect_instance_gets_new_connections_only_with_TLS_or_ConnectToSuspects(string url, bool isChosen, bool connects)
     {
         await using var world = new Deployment();
         var (network, calls, uri) = (new MemoryTransport(world.Ensemble), 0, $"{new Uri(url).Scheme}://orders/");
@@ -92,7 +92,7 @@ public sealed class OutageTests
     }
 
     [Fact]
-    public async Task A_client_keeps_its_connections_unless_the_application_has_set_their_lifetime()
+    public async Task Discovery_makes_the_handler_lifetime_infinite_unless_the_application_sets_it()
     {
         await using var world = new Deployment();
         var caller = await world.Caller(client: static http =>

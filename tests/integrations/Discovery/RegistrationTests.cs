@@ -12,7 +12,7 @@ public sealed class RegistrationTests
     [Theory]
     [InlineData("ready")]
     [InlineData("any")]
-    public async Task An_instance_gets_calls_while_it_is_ready_or_none_is(string tag)
+    public async Task Calls_go_to_ready_instances_or_to_all_if_none_is_ready(string tag)
     {
         await using var world = new Deployment();
         var (health, checks) = (new ConcurrentDictionary<string, HealthStatus> { ["a"] = HealthStatus.Degraded }, 0);
@@ -62,7 +62,7 @@ public sealed class RegistrationTests
     }
 
     [Fact]
-    public async Task One_line_registers_all_ports_with_their_names_and_HTTPS_checks_the_name_of_the_service()
+    public async Task Registration_publishes_all_named_endpoints_and_HTTPS_verifies_the_service_name()
     {
         await using var world = new Deployment();
         var instance = await world.Instance("", static builder =>

@@ -81,7 +81,7 @@ public sealed class HttpFencingTests(Databases databases)
     }
 
     [Fact]
-    public async Task An_instance_that_loses_the_database_has_recorded_its_token_and_is_stopped_by_the_guard_of_its_endpoint()
+    public async Task A_request_that_loses_its_database_lock_keeps_its_token_recorded_and_is_fenced_by_its_SQL_guard()
     {
         var database = await databases.Create(Databases.PostgreSql);
         await using Receiver first = await Receiver.Start(database), second = await Receiver.Start(database);
@@ -128,7 +128,7 @@ public sealed class HttpFencingTests(Databases databases)
     }
 
     [Fact]
-    public async Task The_scope_of_an_endpoint_has_the_resource_that_the_receiver_has_chosen()
+    public async Task An_endpoints_FencingScope_names_the_receivers_resource_not_the_senders()
     {
         await using var receiver = await Receiver.Start(await databases.Create(Databases.Sqlite));
         (string?, long?) scope = default;

@@ -22,7 +22,7 @@ public class BadLinkTests
     [Theory]
     [InlineData(3, "congest others -> 1 for 60s by 40ms"), InlineData(5, "congest 1 -> others for 60s by 40ms")]
     [InlineData(3, "retransmit 1 | others for 60s 200000ppm"), InlineData(3, "retransmit others -> 1 for 60s 200000ppm")]
-    public void A_sick_leader_leaves_within_30_seconds_and_its_priority_counts_again_after_it_heals(int members, string fault)
+    public void A_leader_with_bad_links_hands_over_within_30_seconds_and_leads_again_when_they_heal(int members, string fault)
     {
         var world = Start($"members {members}", "priorities 1", $"at 10s {fault}");
         Assert.Equal(1, LeaderAt(10, world));

@@ -56,7 +56,7 @@ public class BasicWorldTests
     }
 
     [Fact]
-    public void A_server_that_stops_on_a_full_disk_is_no_violation()
+    public void A_server_that_stops_on_a_full_disk_is_not_a_violation()
     {
         var world = new World(Alone(5, At(4, FaultKind.Full, 2)));
         var outcome = world.Run();
@@ -65,7 +65,7 @@ public class BasicWorldTests
     }
 
     [Fact]
-    public void The_same_seed_gives_the_same_digest_and_another_seed_another()
+    public void The_run_digest_is_equal_for_equal_seeds_and_differs_for_different_seeds()
     {
         var faults = new[] { At(4, FaultKind.Crash, 0.5), At(6, FaultKind.Kill, 0.5) };
         var digest = Outcome.Of(Alone(3, faults)).Digest;

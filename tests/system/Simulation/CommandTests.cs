@@ -82,7 +82,7 @@ public sealed partial class CommandTests : IDisposable
 
     [Theory]
     [InlineData(1), InlineData(3)]
-    public async Task A_named_world_replaces_that_of_each_seed(int count)
+    public async Task The_world_option_overrides_the_world_of_each_seed(int count)
     {
         var (code, output, errors) = await Simulate("--world", "growth", "--seeds", $"{count}");
         Assert.True(code == 0, output + errors);
@@ -178,7 +178,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_violation_is_shrunk_and_drawn_and_the_last_line_repeats_it()
+    public async Task A_violation_is_shrunk_and_drawn_and_the_last_line_is_the_replay_command()
     {
         var (file, small, page) = (_folder.Write("impossible.scenario", Impossible), _folder["small.scenario"], _folder["small.html"]);
         var (code, output, _) = await Simulate("--replay", file);
@@ -243,7 +243,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_shard_of_a_night_runs_its_own_seeds_with_each_number_of_members()
+    public async Task A_nightly_shard_runs_its_own_seeds_for_each_cluster_size()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "The script needs bash.");
         var start = new ProcessStartInfo(Path.Combine(DotnetCommand.Root, "simulation", "nightly"), ["2/2", "20"])

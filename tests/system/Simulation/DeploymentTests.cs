@@ -7,7 +7,7 @@ namespace Quorate.Tests.Simulation;
 public class DeploymentTests
 {
     [Fact]
-    public void A_member_is_busy_for_the_work_that_it_counts()
+    public void A_members_simulated_CPU_time_is_proportional_to_its_counted_work()
     {
         const string OnlyWork =
             "members 1\nclient 1 workload=bulk operations=100\nprocess batch=0s input=0s send=0s accept=0s connection=0s";
@@ -38,7 +38,7 @@ public class DeploymentTests
     }
 
     [Fact]
-    public void The_loss_of_a_zone_takes_its_members_and_its_clients()
+    public void A_zone_crash_takes_down_its_members_and_clients()
     {
         var world = new World(ScenarioText.Parse("zones 1,2,2\nclient 1 zone=2\nclient 2\nat 1s crash z2 for 5s keep"));
         world.Start();
@@ -48,7 +48,7 @@ public class DeploymentTests
 
     [Theory]
     [InlineData("", true), InlineData("at 5s commit 1 for 100ms", false)]
-    public void The_previous_release_starts_only_before_the_commit(string commit, bool starts)
+    public void A_downgraded_member_starts_only_if_the_upgrade_is_not_committed(string commit, bool starts)
     {
         var world = new World(ScenarioText.Parse($"at 0s downgrade 2 for 1s\nat 6s downgrade 2 for 9s\n{commit}"));
         world.Start();
@@ -99,7 +99,7 @@ public class DeploymentTests
     }
 
     [Fact]
-    public void The_swarm_draws_each_kind_of_world()
+    public void The_swarm_generates_slow_CPUs_zones_and_every_deployment_fault()
     {
         var scenarios = Enumerable.Range(1, 500).Select(static seed => Swarm.Expand((ulong)seed)).ToList();
         Assert.Contains(scenarios, static it => it.Slowdown > 100);

@@ -30,7 +30,7 @@ public class DivergenceTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void Only_the_member_that_a_majority_contradicts_stops(bool leads)
+    public void Only_the_member_whose_state_diverges_from_the_majority_stops(bool leads)
     {
         var scenario = new Scenario
         {

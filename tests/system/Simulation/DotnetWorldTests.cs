@@ -12,7 +12,7 @@ public sealed class DotnetWorldTests
     private static readonly string[] Queues = [ApiPaths.Lock, ApiPaths.ReadWriteLock, ApiPaths.Semaphore, ApiPaths.Election];
 
     [Fact]
-    public void Seeds_reach_a_right_and_a_wrong_guess_that_a_lock_path_is_new()
+    public void Seeds_cover_both_outcomes_of_optimistically_creating_a_lock_path()
     {
         HashSet<ErrorCode> unreached = [ErrorCode.Ok, ErrorCode.NodeExists];
         for (ulong seed = 1; seed <= 300 && unreached.Count > 0; seed++)

@@ -80,7 +80,7 @@ public class DrawingTests
     }
 
     [Fact]
-    public void Of_too_many_messages_the_newest_or_the_oldest_are_kept()
+    public void A_full_BoundedLog_keeps_either_the_newest_or_the_oldest_items()
     {
         var (newest, oldest) = (new BoundedLog<int>(3, isNewest: true), new BoundedLog<int>(3, isNewest: false));
         for (var i = 1; i <= 5; i++)

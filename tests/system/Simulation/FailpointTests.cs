@@ -15,11 +15,11 @@ public sealed class FailpointTests
     }
 
     [Fact]
-    public void A_single_branch_is_taken_once_for_each_fault() =>
+    public void A_one_shot_failpoint_fires_once_per_enable_fault() =>
         Assert.Equal(1, Run("at 3s enable leader for 3s transferNow\nexpect elections 2..2").Faults[FaultClass.RareBranch]);
 
     [Fact]
-    public void A_fault_hits_the_member_at_which_its_failpoint_fires_at_that_moment()
+    public void A_fault_waiting_on_a_failpoint_immediately_hits_the_member_that_reaches_it()
     {
         var log = Run("at 3s kill 1,2,3 for 1s on elected\nat 4s transfer leader").Log;
         var elected = log.Where(static line => line.Text.Contains("Elected leader", StringComparison.Ordinal)).ElementAt(1);
@@ -28,10 +28,11 @@ public sealed class FailpointTests
     }
 
     [Fact]
-    public void A_moment_cannot_be_enabled() => Assert.Throws<FormatException>(() => Run("at 3s enable 1 for 1s elected"));
+    public void A_failpoint_that_only_marks_an_event_cannot_be_enabled() =>
+        Assert.Throws<FormatException>(() => Run("at 3s enable 1 for 1s elected"));
 
     [Fact]
-    public void Each_failpoint_has_a_bit() => Assert.InRange(Enum.GetValues<Failpoint>().Length, 1, 8 * sizeof(uint));
+    public void All_failpoints_fit_in_a_32_bit_mask() => Assert.InRange(Enum.GetValues<Failpoint>().Length, 1, 8 * sizeof(uint));
 
     private static Outcome Run(string faults)
     {

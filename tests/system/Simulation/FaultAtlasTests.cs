@@ -42,7 +42,7 @@ public class FaultAtlasTests
         Assert.Equal(20, Run("members 1\n" + Rots("1", 20, from: 4000)).IneffectiveFaults.Count);
 
     [Fact]
-    public void Data_that_no_majority_would_have_is_not_corrupted()
+    public void Corruption_that_would_leave_no_intact_majority_is_skipped()
     {
         var outcome = Run("members 3\ncalm 20s core=1,2 others=down\nat 3s wipe 3 for 1s\n" + Rots("1", 20, from: 5000));
         Assert.Equal(20, outcome.IneffectiveFaults.Count);

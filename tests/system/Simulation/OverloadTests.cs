@@ -24,7 +24,7 @@ public class OverloadTests
     [InlineData("stays", "at 6s pause 1,2,3 for 8s", "A pong needs no log")]
     [InlineData("recovers", "limits connections=1", "not carried in the warm-up")]
     [InlineData("recovers", "next-limits connections=1\nat 6s kill 1,2,3 for 100ms", "only 3 of 8 clients are connected")]
-    public void A_broken_promise_is_reported(string promise, string disturbance, string? finding)
+    public void A_fleet_that_does_not_stay_connected_or_recover_as_declared_is_reported(string promise, string disturbance, string? finding)
     {
         var text = $"client 1 workload=provider count=8 session=12s promise={promise}\nwarm-up 5s\n{disturbance}";
         var violation = Outcome.Of(ScenarioText.Parse(text)).Violation;

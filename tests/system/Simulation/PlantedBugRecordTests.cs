@@ -40,7 +40,7 @@ public sealed partial class PlantedBugRecordTests
         Assert.Empty(Scenarios().SelectMany(static it => it.Scenario.FailsWith).Except(Record().Select(static pin => pin.Bug)));
 
     [Fact]
-    public void No_scenario_makes_its_claim_in_a_comment() => Assert.All(
+    public void Scenarios_name_their_planted_bugs_with_fails_with_and_not_in_comments() => Assert.All(
         Directory.GetFiles(ScenarioFolder), static file => Assert.DoesNotMatch("#.*Fails (with|if) ", File.ReadAllText(file)));
 
     internal static IEnumerable<(string Name, Scenario Scenario)> Scenarios() => Directory.GetFiles(ScenarioFolder, "*.scenario")

@@ -54,7 +54,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     [Theory]
     [InlineData("MissedCreationLost")]
     [InlineData("ReplayKeepsChildWatchOfDeletedZnode")]
-    public async Task A_script_that_need_not_restore_its_watches_still_shows_a_missed_event(string mutant)
+    public async Task WatchOrder_detects_a_missed_event_after_a_scripted_setWatches(string mutant)
     {
         var scenario = Path.Combine(Root.FullName, "tests", "system", "Simulation", "scenarios", "script-sets-watches.scenario");
         Assert.Contains("Checker = WatchOrder", (await Run("play", mutant, scenario)).Output, StringComparison.Ordinal);
@@ -64,7 +64,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     public async Task The_shipped_kernel_passes() => Assert.Equal(1, (await Run("None", "--seeds", "3", "--members", "1")).Code);
 
     [Fact]
-    public async Task An_unknown_bug_is_not_found() => Assert.Equal(2, (await Run("Unheard")).Code);
+    public async Task An_unknown_bug_name_is_a_usage_error() => Assert.Equal(2, (await Run("Unheard")).Code);
 
     /// <summary>Runs the program with the planted bugs.</summary>
     internal static Task<(int Code, string Output, string Errors)> Run(params string[] arguments) => RunIn(ProgramFolder(), arguments);

@@ -19,7 +19,7 @@ public sealed class ScenarioClaimTests
     [InlineData("fails-with Unheard", "is not a planted bug")]
     [InlineData("fails-with RepliesBeforeFlush TokensIgnored", "does not reveal TokensIgnored")]
     [InlineData("expect elections 100\nfails-with TokensIgnored", "does not reveal TokensIgnored")]   // fails without the bug, too
-    public async Task A_false_claim_fails(string lines, string message)
+    public async Task A_fails_with_line_that_the_scenario_does_not_satisfy_is_reported(string lines, string message)
     {
         using var folder = new TempFolder();
         var (code, output, _) = await PlantedBugTests.Run("claims", folder.Write("false.scenario", Small + lines));

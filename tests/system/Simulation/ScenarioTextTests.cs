@@ -123,7 +123,7 @@ public class ScenarioTextTests
         "\nfails-with A B C\n", ScenarioText.Print(ScenarioText.Parse("fails-with A B\nfails-with C")), StringComparison.Ordinal);
 
     [Fact]
-    public void A_scripted_request_with_another_result_fails_the_run()
+    public void A_scripted_request_with_an_unexpected_result_fails_the_run()
     {
         var outcome = Outcome.Of(ScenarioText.Parse("members 1\nclient 1 workload=script\nsend 1s delete /a -1 -> ok\nstorm 1s"));
         Assert.Equal("Client 1 got NoNode for: send 1s delete /a -1 -> ok", outcome.Violation?.Text);
@@ -197,7 +197,7 @@ public class ScenarioTextTests
         "client 1 guarded=yes",
         "client 1 cannot use guarded writes, because only these workloads hold locks: contender, locker, sharer, taker")]
     [InlineData("settings heartbeat=10s", "Settings: HeartbeatInterval must be positive and at most a sixth of MinSessionTimeout.")]
-    public void An_error_is_named(string text, string complaint)
+    public void An_invalid_scenario_is_rejected_with_a_specific_message(string text, string complaint)
     {
         var thrown = Assert.Throws<FormatException>(() => ScenarioText.Parse(text));
         Assert.StartsWith(complaint, thrown.Message, StringComparison.Ordinal);

@@ -49,7 +49,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Clients_are_removed_and_faults_name_the_others_by_their_new_numbers()
+    public void Removing_clients_renumbers_the_remaining_ones_in_faults()
     {
         var scenario = WorldKinds.Ordinary.Expand(12, members: 3) with
         {
@@ -88,7 +88,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Unusual_settings_become_usual_and_varying_ones_constant()
+    public void Shrinking_resets_irrelevant_settings_and_removes_jitter()
     {
         var scenario = WorldKinds.Ordinary.Expand(12);
         var shrunk = Shrunk(scenario, new Rule(tried => tried.Settings.SnapshotEveryEntries == scenario.Settings.SnapshotEveryEntries));
@@ -100,7 +100,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Everything_after_the_violation_is_removed_at_once()
+    public void The_first_shrink_step_removes_everything_after_the_violation()
     {
         var scenario = WorldKinds.Ordinary.Expand(12, members: 3);
         var shrunk = Shrunk(scenario, new Rule(static _ => true, most: 1));
@@ -129,7 +129,7 @@ public class ShrinkerTests
     [InlineData("LogAgreement", "Entry 9 is of term 2 with chain aa on member 1, and of term 3 with chain b1 on member 2.", true)]
     [InlineData("LogAgreement", "Member 2 committed entry 17 after entry 12.", false)]
     [InlineData("TreeAgreement", "Entry 9 is of term 2 with chain aa on member 1, and of term 3 with chain b1 on member 2.", false)]
-    public void Violations_are_equal_if_checker_and_words_are_equal(string checker, string text, bool isSame)
+    public void Violations_match_if_checker_and_message_are_equal_apart_from_numbers(string checker, string text, bool isSame)
     {
         var violation = new Violation(
             "LogAgreement", "Entry 189 is of term 1 with chain 8577 on member 3, and of term 22 with chain 35e8 on member 1.", default);
@@ -140,7 +140,7 @@ public class ShrinkerTests
     [InlineData("member 2 is down after this error: The snapshot that is named is not there", true)]
     [InlineData("member 2 is down after this error: A segment of the journal is corrupt", false)]
     [InlineData("client 1 waits for a member to accept its session", false)]
-    public void A_core_that_does_not_come_to_rest_must_have_the_same_reason(string wait, bool isSame)
+    public void Rest_violations_match_only_if_they_have_the_same_cause(string wait, bool isSame)
     {
         var violation = Unrest("member 1 is down after this error: The snapshot that is named is not there");
         Assert.Equal(isSame, new ViolationMatcher(violation).Matches(Unrest(wait)));

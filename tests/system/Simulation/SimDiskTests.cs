@@ -143,7 +143,7 @@ public class SimDiskTests
     }
 
     [Fact]
-    public void Data_of_a_false_flush_is_lost_in_a_crash_and_the_member_must_not_return()
+    public void A_crash_after_a_lying_flush_loses_data_and_counts_as_undetectable_corruption()
     {
         var bench = new DiskHarness(5);
         bench.Disk.Corruption.IsLying = true;

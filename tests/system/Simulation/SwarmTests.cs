@@ -15,7 +15,7 @@ public class SwarmTests
 
     [Theory]
     [InlineData(1), InlineData(3), InlineData(5)]
-    public void No_seed_breaks_a_property_a_second_run_has_the_same_digest_and_no_kind_of_input_is_missing(int members)
+    public void The_first_seeds_pass_are_deterministic_and_cover_every_input_kind(int members)
     {
         var found = new List<string>();
         var missing = Enum.GetValues<InputKind>().ToList();
@@ -43,7 +43,7 @@ public class SwarmTests
 
     [Theory]
     [MemberData(nameof(Worlds))]
-    public void A_world_breaks_no_property_and_its_text_runs_the_same_way(string name)
+    public void Each_world_passes_and_replays_identically_from_its_scenario_text(string name)
     {
         var outcome = Outcome.Of(WorldKinds.Named(name).Expand(seed: 1));
         Assert.True(outcome.Violation is null, $"quorate simulate --seed 1 --world {name}: {outcome.Violation}");

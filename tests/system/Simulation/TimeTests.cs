@@ -33,7 +33,7 @@ public class TimeTests
         });
 
     [Fact]
-    public void The_time_of_an_instant_is_the_first_at_which_the_clock_shows_it() =>
+    public void When_returns_the_earliest_true_time_at_which_a_clock_reaches_an_instant() =>
         Gen.Select(GenClock, Gen.Long[0, 100_000_000_000]).Sample(static (clock, ahead) =>
         {
             var instant = new Instant(clock.Read(TrueTime.Start).Instant.Ticks + ahead);
@@ -44,7 +44,7 @@ public class TimeTests
         });
 
     [Fact]
-    public void A_clock_gains_its_drift()
+    public void A_clock_with_positive_drift_runs_fast_by_that_rate()
     {
         var clock = new DriftingClock(Instant.Origin, new(0), 200);
         Assert.Equal(TimeSpan.FromSeconds(1000.2), clock.Read(TrueTime.Start + TimeSpan.FromSeconds(1000)).Instant - Instant.Origin);
@@ -60,7 +60,7 @@ public class TimeTests
     }
 
     [Fact]
-    public void Events_happen_in_the_order_of_their_times_and_then_of_entry() => Gen.Int[0, 20].Array[0, 200].Sample(static times =>
+    public void Events_run_in_time_order_and_ties_in_insertion_order() => Gen.Int[0, 20].Array[0, 200].Sample(static times =>
     {
         var (events, seen) = (new EventQueue(), new Recorder());
         for (var i = 0; i < times.Length; i++)
@@ -87,7 +87,7 @@ public class TimeTests
     }
 
     [Fact]
-    public void An_exponential_tail_has_its_mean()
+    public void Exponential_delays_have_the_requested_mean()
     {
         var chance = new RandomStream(1, "tail");
         var sum = TimeSpan.Zero;

@@ -97,7 +97,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_snapshot_that_takes_a_member_back_is_found()
+    public void Installing_a_snapshot_older_than_the_commit_index_is_detected()
     {
         var checker = new LogAgreement();
         Walk(checker, A, 1, 5);
@@ -106,7 +106,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void Two_states_after_one_entry_are_found()
+    public void Different_state_digests_after_the_same_entry_are_detected()
     {
         var checker = new TreeAgreement();
         checker.Applied(A, Entry(1, 1, 10));
@@ -119,7 +119,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void Two_zxids_after_one_entry_are_found()
+    public void Different_zxids_after_the_same_entry_are_detected()
     {
         var checker = new TreeAgreement();
         checker.Applied(A, Entry(1, 1, 10));
@@ -143,7 +143,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_member_may_start_again_only_after_what_it_has_recovered()
+    public void A_restarted_member_may_reapply_entries_but_not_skip_any()
     {
         var checker = new ZxidOrder();
         checker.Applied(A, Entry(7, 7, 0));

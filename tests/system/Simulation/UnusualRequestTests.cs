@@ -13,11 +13,11 @@ public class UnusualRequestTests
     [InlineData("raw", "settings sasl=yes", ErrorCode.MarshallingError)]
     [InlineData("raw", "settings requiredSchemes=sasl,digest", ErrorCode.SessionClosedRequireSaslAuth)]
     [InlineData("raw", "settings readOnly=yes\nat 2s kill 1 for 9s\nat 2s kill 2 for 9s", ErrorCode.NotReadOnly)]
-    public void A_workload_gets_its_error(string workload, string lines, ErrorCode error) =>
+    public void Each_workload_provokes_the_error_code_that_it_targets(string workload, string lines, ErrorCode error) =>
         Assert.Contains(Run(workload, lines).HistoryCheckers.History.Operations, operation => operation.Answer?.Error == error);
 
     [Fact]
-    public void The_search_for_a_linearization_judges_all_subtrees_of_registers() =>
+    public void WingGong_checks_every_subtree_of_the_registers_workload() =>
         Assert.Equal((2, 0), Run("registers", "at 3s kill leader for 1s").ActiveCheckers.OfType<WingGong>().Single().Count);
 
     [Fact]

@@ -15,7 +15,7 @@ public sealed class WitnessWorldTests
     [InlineData("plain", "crash holder for 1ms keep", false)]
     [InlineData("contained", "kill holder for 10s", false)]
     [InlineData("remote", "kill holder for 10s", false)]
-    public void A_lock_passes_on_before_the_timeout_only_with_proof_of_death(string witness, string fault, bool passesOn)
+    public void A_witness_frees_a_lock_early_only_if_it_can_prove_that_the_holder_exited(string witness, string fault, bool passesOn)
     {
         var world = new World(ScenarioText.Parse($"""
             seed 1

@@ -29,7 +29,7 @@ public class WorkloadTests
     }
 
     [Fact]
-    public void The_mixed_workload_covers_every_kind_of_request_answer_and_end()
+    public void The_mixed_workload_covers_all_request_types_common_errors_and_session_changes()
     {
         var world = new World(Of(5, "mixed", Faults));
         Assert.Null(world.Run().Violation);
@@ -54,7 +54,7 @@ public class WorkloadTests
     }
 
     [Fact]
-    public void Clients_with_an_island_use_no_other_and_never_the_root()
+    public void Each_client_of_the_islands_workload_stays_within_its_own_subtree()
     {
         var world = new World(Of(6, "islands"));
         Assert.Null(world.Run().Violation);
@@ -109,7 +109,7 @@ public class WorkloadTests
     }
 
     [Fact]
-    public void A_client_that_is_held_for_longer_than_its_timeout_keeps_its_session()
+    public void A_client_that_is_throttled_for_longer_than_its_timeout_keeps_its_session()
     {
         var world = Odd(SlowReaderClient.Name, "mixed");
         var granted =

@@ -64,7 +64,7 @@ public sealed partial class WorldKindTests
     });
 
     [Fact]
-    public void No_choice_uses_a_remainder_of_the_seed() => Assert.Empty(
+    public void No_simulator_choice_is_made_by_taking_the_seed_modulo_a_number() => Assert.Empty(
         from folder in (string[])["simulation", Path.Combine("hosts", "quorate", "simulate")]
         from file in Directory.EnumerateFiles(Path.Combine(DotnetCommand.Root, folder), "*.cs", SearchOption.AllDirectories)
         from line in File.ReadLines(file)

@@ -17,7 +17,7 @@ public sealed partial class GuaranteeTests
     }
 
     [Fact]
-    public void Each_check_is_a_property_of_the_simulator_or_a_class_of_tests() => Assert.Empty(
+    public void Each_named_check_is_a_simulator_property_or_a_test_class() => Assert.Empty(
         from promise in Promises()
         from check in ChecksOf(promise)
         where check.EndsWith("Tests", StringComparison.Ordinal) ? !IsTestClass(check) : !IsProperty(check)

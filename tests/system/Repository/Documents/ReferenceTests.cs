@@ -20,7 +20,7 @@ public sealed partial class ReferenceTests
     }
 
     [Fact]
-    public async Task Links_in_the_documents_of_the_packages_lead_to_files_of_the_packages()
+    public async Task Links_in_packaged_documents_resolve_within_the_package()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the packages are built on Linux");
         var script = Path.Combine(DotnetCommand.Root, "hosts", "deploy", "documents");

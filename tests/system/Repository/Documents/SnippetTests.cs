@@ -47,7 +47,7 @@ public sealed partial class SnippetTests
     }
 
     [Fact]
-    public async Task The_recipes_of_the_job_guide_test_a_job_and_add_a_run()
+    public async Task The_job_guide_examples_for_testing_and_triggering_a_job_work()
     {
         const string Path = "/jobs/billing/record";
         using var folder = new TempFolder();

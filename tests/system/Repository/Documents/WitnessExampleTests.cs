@@ -47,7 +47,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
 
     /// <summary>Under QEMU, /proc/self/stat of a forked process has the parent's start time, which looks like a reused pid.</summary>
     [Fact]
-    public void No_example_reads_the_file_that_an_emulator_makes_up() => Assert.DoesNotContain(
+    public void No_witness_example_reads_proc_self_stat() => Assert.DoesNotContain(
         File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md")).Split("```"),
         static block => !block.StartsWith('\n') && block.Contains("/proc/self/stat", StringComparison.Ordinal));
 

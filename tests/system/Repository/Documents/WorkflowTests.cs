@@ -16,7 +16,7 @@ public sealed partial class WorkflowTests
     }
 
     [Fact]
-    public void Each_command_is_dotnet_or_a_script_of_the_repository_or_drafts_the_release() => Assert.All(
+    public void Workflows_run_only_dotnet_repository_scripts_or_gh_release_create() => Assert.All(
         Workflows.SelectMany(static file => Command().Matches(File.ReadAllText(file))),
         static command => Assert.True(File.Exists(Path.Combine(DotnetCommand.Root, command.Groups[1].Value)), command.Value));
 

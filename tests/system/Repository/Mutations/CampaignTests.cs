@@ -16,7 +16,7 @@ public sealed class CampaignTests
     }
 
     [Fact]
-    public void A_mutant_that_another_hides_is_killed_by_one_of_several_trials()
+    public void A_mutant_masked_by_another_is_killed_in_one_of_several_trials()
     {
         var search = Search(static run => run.Active.Contains(0) && !run.Active.Contains(1));
         Assert.Contains(Enumerable.Range(0, 20), trial => search.Try(new(1), All, new(trial)).Kills.ContainsKey(0));

@@ -14,7 +14,7 @@ public sealed class BuildDateTests
     [Theory]
     [InlineData(Commit, "2020-02-03 03:05 UTC")]
     [InlineData("git init -q; touch -d 2021-03-04T05:06:07Z date.proj", "2021-03-04 05:06 UTC")]
-    public async Task It_is_the_time_of_the_commit_or_else_of_the_project_file(string prepare, string expected)
+    public async Task The_build_date_is_the_commit_time_or_else_the_project_file_time(string prepare, string expected)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a shell");
         Tools.NeedGit();

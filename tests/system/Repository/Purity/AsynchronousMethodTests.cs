@@ -22,7 +22,7 @@ public sealed class AsynchronousMethodTests
     public void No_result_can_be_disposed_before_it_is_awaited() => Assert.Empty(AsynchronousMethods.DisposableUnawaited(PublicTypes));
 
     [Fact]
-    public void Bad_examples_are_found()
+    public void Violations_of_the_async_conventions_are_detected()
     {
         Assert.Equal(["BadLock.Acquire", "BadLock.Changes", "BadLock.ReadAsync"], AsynchronousMethods.Misnamed([typeof(BadLock)]));
         Assert.Equal(["BadLock.Acquire"], AsynchronousMethods.DisposableUnawaited([typeof(BadLock)]));

@@ -93,7 +93,7 @@ public sealed class PurityTests
     }
 
     [Fact]
-    public void A_folder_without_a_place_among_the_layers_is_found()
+    public void References_to_or_from_an_unlisted_folder_are_denied()
     {
         Assert.False(FolderDependencies.MayRefer("server/frontend", "server/frontend/new"));
         Assert.False(FolderDependencies.MayRefer("server/frontend/new", "server/frontend/connections"));

@@ -108,7 +108,7 @@ public class ConnectionRecipeTests
         });
 
     [Fact]
-    public void The_default_data_of_a_lock_name_the_simulated_computer_and_its_process()
+    public void Default_lock_data_identifies_the_simulated_machine_and_process()
     {
         var holders = new List<string>();
         Chaos.Replay("seed 1\nmembers 1\nclient 1 program=app\nat 5s crash c1 for 1s keep", async world =>

@@ -10,7 +10,7 @@ public class EscapeTests
 
     [Theory]
     [MemberData(nameof(Ways))]
-    public void Code_that_leaves_the_simulation_is_named(string way)
+    public void A_method_that_escapes_the_simulation_is_reported_by_name(string way)
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 1, async world =>
         {

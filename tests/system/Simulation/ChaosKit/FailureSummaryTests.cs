@@ -25,7 +25,7 @@ public class FailureSummaryTests
     ];
 
     [Fact]
-    public void The_message_and_the_page_tell_the_same_short_story()
+    public void The_exception_and_the_HTML_page_contain_the_same_failure_summary()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Replay(Scenario, world => Billing(world, bank => bank.NeverTwoActors)));
         Assert.Equal(Expected, Sentences(found));
@@ -40,7 +40,7 @@ public class FailureSummaryTests
     }
 
     [Fact]
-    public void A_requirement_that_is_checked_at_the_end_is_told_from_the_stale_action()
+    public void The_summary_of_a_failed_final_requirement_includes_the_stale_action()
     {
         var found = Assert.Throws<ChaosException>(
             () => Chaos.Replay(Scenario, world => Billing(world, _ => Requirement.That("ChargedOnce", () => "Ann paid twice."))));

@@ -37,7 +37,7 @@ public class FencedReceiverTests
     }
 
     [Fact]
-    public void A_request_that_is_sent_after_the_lease_is_found_by_its_token()
+    public void A_request_sent_after_its_lease_ended_is_detected_by_its_fencing_token()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 20, async world =>
             world.Require((await Invoices(world, isHttp: false, cancels: false, comparesTokens: true)).NeverTwoActors)));

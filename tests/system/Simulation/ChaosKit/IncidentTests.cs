@@ -25,11 +25,11 @@ public class IncidentTests
         }));
 
     [Fact]
-    public void S_54_a_round_begins_and_ends_for_all_programs_together_despite_unrelated_events() =>
+    public void S_54_all_parties_enter_and_leave_a_double_barrier_together_despite_unrelated_events() =>
         Chaos.Check(Seeds, static world => DoubleBarrierWorld.World(world, DoubleBarrierWorld.Shipped));
 
     [Fact]
-    public void S_54_a_program_that_begins_a_round_after_an_unrelated_event_is_found() =>
+    public void S_54_a_double_barrier_that_opens_on_an_unrelated_event_is_detected() =>
         Caught("Together", static world => DoubleBarrierWorld.World(world, DoubleBarrierWorld.WithoutChecking));
 
     [Fact]
@@ -37,7 +37,7 @@ public class IncidentTests
         Chaos.Check(Seeds, static world => TreeCacheWorld.World(world, TreeCacheWorld.Shipped));
 
     [Fact]
-    public void S_55_a_cache_that_does_not_read_again_is_found() =>
+    public void S_55_a_cache_that_does_not_reload_after_session_expiry_is_detected() =>
         Caught("Kept", static world => TreeCacheWorld.World(world, TreeCacheWorld.WithoutRereading));
 
     /// <summary>Asserts that one of the first seeds fails with the given requirement.</summary>

@@ -8,7 +8,7 @@ public class InvariantTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void Each_key_has_its_own_token_and_counts_for_its_database() => Chaos.Check(seeds: 1, async world =>
+    public void Database_keys_are_fenced_separately_and_their_violations_count_for_the_database() => Chaos.Check(seeds: 1, async world =>
     {
         var database = world.Database("shop");
         var reads = 0;
@@ -30,7 +30,7 @@ public class InvariantTests
     });
 
     [Fact]
-    public void The_story_of_an_invariant_ends_at_the_action_that_broke_it()
+    public void The_failure_summary_ends_at_the_action_that_broke_the_invariant()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 1, async world =>
         {

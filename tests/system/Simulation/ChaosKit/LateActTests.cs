@@ -37,7 +37,7 @@ public class LateActTests
     }
 
     [Fact]
-    public void A_request_behind_a_newer_token_is_refused_and_its_sender_learns_of_it() => Chaos.Check(seeds: 1, async world =>
+    public void A_request_that_arrives_after_a_newer_token_is_rejected_and_its_sender_is_told() => Chaos.Check(seeds: 1, async world =>
     {
         var ensemble = world.Ensemble();
         var (ledger, wasTaken) = (world.Resource("ledger"), new List<bool>());
@@ -56,7 +56,7 @@ public class LateActTests
     });
 
     [Fact]
-    public void Two_holders_are_compared_when_they_send() => Chaos.Check(seeds: 1, async world =>
+    public void NeverTwoActors_compares_tokens_in_send_order_not_arrival_order() => Chaos.Check(seeds: 1, async world =>
     {
         var ledger = world.Resource("ledger");
         world.Computer("a").Run(async computer =>

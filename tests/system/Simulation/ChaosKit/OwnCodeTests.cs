@@ -95,7 +95,7 @@ public class OwnCodeTests
     }
 
     [Fact]
-    public void The_end_of_a_session_ends_the_program_and_a_supervisor_restarts_it()
+    public void A_program_that_loses_its_session_exits_and_is_restarted()
     {
         var sessions = new List<long>();
         Chaos.Replay("""
@@ -140,7 +140,7 @@ public class OwnCodeTests
     }
 
     [Fact]
-    public void An_exception_that_no_code_can_catch_fails_the_run()
+    public void An_exception_in_a_timer_callback_fails_the_run()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 1, async world =>
         {
@@ -157,7 +157,7 @@ public class OwnCodeTests
     }
 
     [Fact]
-    public void Custom_requirements_and_missing_progress_name_the_verdict()
+    public void The_verdict_is_the_name_of_the_failed_requirement()
     {
         var own = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 1, async world =>
         {
@@ -184,7 +184,7 @@ public class OwnCodeTests
     }
 
     [Fact]
-    public void An_invalid_world_is_refused_with_what_to_do()
+    public void An_invalid_world_is_rejected_with_a_remedy()
     {
         Assert.Contains("Give a computer a program", Refusal(static _ => Task.CompletedTask), StringComparison.Ordinal);
         Assert.Contains("one cluster", Refusal(static world =>

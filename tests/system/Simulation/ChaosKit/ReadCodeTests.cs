@@ -58,7 +58,7 @@ public class ReadCodeTests
 
     [Theory]
     [MemberData(nameof(Calls))]
-    public void A_call_that_leaves_the_simulation_is_named(string call)
+    public void A_nondeterministic_call_is_reported_by_name(string call)
     {
         var found = Escape(Ways[call]);
         Assert.Contains($"{typeof(ReadCodeTests).FullName}.", found, StringComparison.Ordinal);
@@ -97,7 +97,7 @@ public class ReadCodeTests
     });
 
     [Fact]
-    public void The_hash_code_of_a_record_is_named_where_a_program_uses_it() =>
+    public void A_direct_call_of_a_records_GetHashCode_is_reported() =>
         Assert.Contains(
             " calls GetHashCode, ", Escape(static computer => Take(new Key(computer.Name).GetHashCode())), StringComparison.Ordinal);
 

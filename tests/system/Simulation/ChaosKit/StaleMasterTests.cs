@@ -9,7 +9,7 @@ public class StaleMasterTests
     private static readonly TimeSpan Storm = TimeSpan.FromMinutes(5);
 
     [Fact]
-    public void The_naive_job_is_found_and_the_message_says_how_to_repeat_it()
+    public void A_stale_leader_is_detected_and_the_message_says_how_to_reproduce_it()
     {
         var found = Assert.Throws<ChaosException>(
             () => Chaos.Check(seeds: 50, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
@@ -27,7 +27,7 @@ public class StaleMasterTests
     }
 
     [Fact]
-    public void The_careful_job_has_one_leader_at_a_time_under_any_faults() =>
+    public void A_job_that_checks_its_fence_has_one_leader_at_a_time_under_any_faults() =>
         Chaos.Check(seeds: 20, world => BatchJobs.World(world, BatchJobs.Careful, Faults.All, Storm));
 
     /// <summary>The example of <c>simulation/docs/chaos-kit.md</c>, unchanged.</summary>

@@ -46,7 +46,7 @@ public class RealServerTests
     [InlineData(Corruption.EventLate)]
     [InlineData(Corruption.OtherEvent)]
     [InlineData(Corruption.WriteForgotten)]
-    internal void A_single_lie_in_a_history_is_found_as_good_as_always(Corruption lie)
+    internal void A_single_falsified_event_in_a_history_is_almost_always_detected(Corruption lie)
     {
         var (told, found) = (0, 0);
         for (ulong seed = 1; seed <= 20; seed++)

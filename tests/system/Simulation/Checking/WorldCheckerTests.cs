@@ -33,7 +33,7 @@ public class WorldCheckerTests
     [Theory]
     [InlineData(0, null)]
     [InlineData(1, "3501 bytes wait at member 1.")]
-    public void A_paused_member_may_be_sent_a_limited_amount(int tooMany, string? finding)
+    public void BoundedMemory_limits_the_bytes_queued_at_a_paused_member(int tooMany, string? finding)
     {
         var world = new World(Small() with { Network = new() { Capacity = Capacity } }, checkers: []);
         var checker = new BoundedMemory(world);
@@ -77,7 +77,7 @@ public class WorldCheckerTests
     [Theory]
     [InlineData(-100, false)]
     [InlineData(100, true)]
-    public void A_client_whose_host_does_not_deliver_may_have_sent_a_limited_amount(int tooMany, bool isFound)
+    public void BoundedMemory_limits_the_undelivered_bytes_of_a_paused_client_connection(int tooMany, bool isFound)
     {
         var world = new World(Small(clients: 1) with { Clients = [new() { Number = 1, Operations = 0 }] }, checkers: []);
         var checker = new BoundedMemory(world);
@@ -94,7 +94,7 @@ public class WorldCheckerTests
     }
 
     [Fact]
-    public void A_link_is_not_clear_while_frames_wait_for_the_planned_end_of_a_clog()
+    public void An_unclogged_link_is_not_clear_until_its_delayed_frames_are_due()
     {
         var world = new World(Small(), checkers: []);
         var end = world.Now + TimeSpan.FromSeconds(1);
@@ -110,7 +110,7 @@ public class WorldCheckerTests
     public void A_core_that_agrees_and_has_answered_its_clients_is_at_rest() => Assert.Null(RestFinding(Small(clients: 2), _ => { }));
 
     [Fact]
-    public void A_member_outside_the_core_does_not_keep_it_from_its_rest() =>
+    public void The_core_can_be_at_rest_while_another_member_is_down() =>
         Assert.Null(RestFinding(Small() with { Core = [new(1), new(2)], Others = OthersState.Down }, _ => { }));
 
     [Fact]

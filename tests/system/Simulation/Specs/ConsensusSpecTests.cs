@@ -36,7 +36,7 @@ public class ConsensusSpecTests(ITestOutputHelper output)
     [InlineData(3, 0, false)]
     [InlineData(2, 1, false)]
     [InlineData(2, 1, true)]
-    public void A_reconfig_in_a_larger_world(int terms, int faults, bool wipes) => Conform(
+    public void Raft_conforms_to_the_model_for_a_reconfig_with_more_terms_or_disk_faults(int terms, int faults, bool wipes) => Conform(
         new(Three, terms) { Goal = ServerSet.Of(2, 3), Faults = faults, Fault = wipes ? SpecFault.Wipe : SpecFault.Corruption },
         "The final membership is committed.", state => !state.Committed.Membership.Has(1));
 

@@ -36,6 +36,6 @@ public class MurphiTests
     [InlineData("fence", "Timeout=6", "ConfirmedOnly", EarlyClose)]
     [InlineData("fence", "Timeout=6", "RefuseWhenClosing", EarlyClose)]
     [InlineData("fence", "Timeout=6", "WaitForEntry", EarlyClose)]
-    public Task A_wrong_switch_gives_a_counterexample(string model, string world, string name, string error) =>
+    public Task Disabling_a_safety_rule_of_the_model_gives_a_counterexample(string model, string world, string name, string error) =>
         Murphi.AssertFails(error, model, $"{world} {name}=false");
 }

@@ -30,7 +30,7 @@ public sealed class LiveWorldTests
     }
 
     [Fact]
-    public void A_snapshot_tells_when_the_lease_and_then_the_session_of_an_isolated_holder_end()
+    public void A_snapshot_predicts_the_lease_and_session_expiry_of_an_isolated_holder()
     {
         var world = Start("client 1 workload=job session=4s think=100ms");
         world.Begin(Fault("cut c1 | others for 3600s"));

@@ -25,7 +25,7 @@ public sealed class StoryTests
     }
 
     [Fact]
-    public void A_copy_that_is_gone_is_tried_once_before_its_session_ends_and_another_copy_answers()
+    public void The_services_story_tries_a_dead_instance_once_and_fails_over_to_another()
     {
         foreach (var frames in Hesitations.Select(static hesitation => Play("services", hesitation)))
         {
@@ -39,7 +39,7 @@ public sealed class StoryTests
     }
 
     [Fact]
-    public void Naive_jobs_bill_twice_and_jobs_with_a_lease_overlap_only_with_a_wrong_clock_and_are_then_refused()
+    public void In_the_leader_story_naive_jobs_bill_twice_and_fenced_jobs_never_do()
     {
         foreach (var frames in Hesitations.Select(static hesitation => Play("leader", hesitation)))
         {
@@ -58,7 +58,7 @@ public sealed class StoryTests
     }
 
     [Fact]
-    public void A_frozen_job_is_replaced_after_its_session_and_a_killed_one_at_once()
+    public void A_frozen_job_is_replaced_after_its_session_timeout_and_a_killed_job_immediately()
     {
         // The last ping is at most a third of the 5 s timeout old. A handover by the witness takes up to 30 messages of 63 ms.
         foreach (var frames in Hesitations.Select(static hesitation => Play("leader", hesitation)))
@@ -71,7 +71,7 @@ public sealed class StoryTests
     }
 
     [Fact]
-    public void Machines_print_alone_in_the_order_of_their_numbers_and_take_new_ones()
+    public void In_the_turns_story_machines_hold_the_lock_one_at_a_time_in_queue_order()
     {
         foreach (var frames in Hesitations.Select(static hesitation => Play("turns", hesitation)))
         {
@@ -105,7 +105,7 @@ public sealed class StoryTests
     [Slow]
     [Theory]
     [MemberData(nameof(Names))]
-    public void Any_moves_give_the_same_frame_again_and_a_scenario_with_the_same_digest(string name)
+    public void Random_moves_are_deterministic_and_export_a_scenario_with_the_same_digest(string name)
     {
         for (var seed = 0; seed < 4; seed++)
         {

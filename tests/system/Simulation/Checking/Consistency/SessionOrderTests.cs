@@ -8,7 +8,7 @@ public class SessionOrderTests
     private readonly HistoryBuilder _builder = new();
 
     [Fact]
-    public void Unknown_writes_may_have_taken_effect_up_to_what_the_connection_carried()
+    public void A_prefix_of_the_unanswered_writes_of_a_lost_connection_may_take_effect()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -70,7 +70,7 @@ public class SessionOrderTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Only_a_connection_without_a_response_may_be_attached_after_the_next(bool hasResponse)
+    public void Only_a_connection_without_a_ConnectResponse_may_attach_after_its_successor(bool hasResponse)
     {
         var a = _builder.AddClient(1);
         if (!hasResponse)

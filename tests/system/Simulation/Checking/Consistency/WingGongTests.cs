@@ -118,7 +118,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void Islands_that_an_operation_leaves_are_omitted()
+    public void Islands_crossed_by_an_operation_are_not_checked()
     {
         Done(1, new Request.Multi([Create("/isle1"), Create("/isle2")]), Ok());
         Done(1, Get("/isle1"), Data("9", 9));
@@ -127,7 +127,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void Answers_of_a_single_copy_are_always_linearizable() =>
+    public void Histories_generated_from_the_sequential_model_are_always_linearizable() =>
         Gen.Select(Gen.ULong, Gen.Int[5, 60]).Sample((seed, count) =>
         {
             var (checker, finding) = Random(seed, count, lie: false);

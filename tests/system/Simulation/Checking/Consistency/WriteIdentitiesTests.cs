@@ -10,7 +10,7 @@ public class WriteIdentitiesTests
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public void A_write_has_an_identity_exactly_if_its_connection_has_proven_it(bool isProven, bool isLogged)
+    public void A_logged_write_must_carry_exactly_the_identities_that_its_connection_authenticated(bool isProven, bool isLogged)
     {
         var builder = new HistoryBuilder();
         var client = builder.AddClient(1);

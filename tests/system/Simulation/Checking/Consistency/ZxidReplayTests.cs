@@ -61,7 +61,7 @@ public class ZxidReplayTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_reconfig_is_judged_by_the_entry_that_its_Stat_names(bool namesRefusal)
+    public void A_reconfig_reply_is_matched_to_its_entry_by_the_mzxid_in_its_Stat(bool namesRefusal)
     {
         var request = new Request.Reconfig(null, "3", null, -1);
         var a = _builder.AddClient(1);
@@ -128,7 +128,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void An_entry_with_another_result_than_in_the_model_is_found_without_a_client()
+    public void An_entry_whose_result_differs_from_the_model_is_detected_without_a_client_reply()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -137,7 +137,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void An_entry_answered_out_of_order_is_found()
+    public void A_write_that_succeeds_despite_a_sequence_gap_is_detected()
     {
         var a = _builder.AddClient(1);
         _builder.Append(CommandKind.Write, a.Session, 1, 5, Create("/x"), answered: ErrorCode.Ok);

@@ -19,7 +19,7 @@ public class LivenessTests
         Finding([], static world => world.Liveness.Committed(world.Leader!.Id, world.Leader.Server!.LogEnd, world.Leader.Term, 0)));
 
     [Fact]
-    public void A_leader_that_is_followed_again_has_its_whole_time_again() =>
+    public void A_role_change_restarts_the_leaders_progress_deadline() =>
         Assert.Null(Finding([], static world => world.Liveness.Became(world.Leader!.Id, Role.Follower, world.Leader.Term, default)));
 
     [Theory]
@@ -33,7 +33,7 @@ public class LivenessTests
     }));
 
     [Fact]
-    public void A_pause_of_the_leader_stops_the_led_time_and_does_not_reset_it()
+    public void A_leader_pause_suspends_LedTime_without_resetting_it()
     {
         var world = Run("members 1\nat 3s pause 1 for 2s", until: 3 * Second);
         var before = world.QuorumHealth.LedTime;
@@ -43,7 +43,7 @@ public class LivenessTests
     }
 
     [Fact]
-    public void A_member_that_is_cut_off_owes_its_clients_nothing_and_the_others_count_from_the_cut()
+    public void An_isolated_member_is_not_settled_and_the_leader_is_settled_from_the_partition_on()
     {
         var world = Run("members 3\nat 3s cut follower | others for 5s", until: 4 * Second);
         var cut = TrueTime.Start + 3 * Second;
@@ -52,12 +52,12 @@ public class LivenessTests
     }
 
     [Fact]
-    public void A_majority_that_follows_a_leader_with_a_slow_disk_owes_no_election() =>
+    public void No_election_is_required_while_a_majority_follows_a_leader_with_a_slow_disk() =>
         Run("members 3\nstorm 60s\nat 3s slow leader for 55s x5", until: 58 * Second);
 
     [Theory]
     [InlineData("network floor=50ms"), InlineData("disk flush=50ms"), InlineData("process batch=50ms")]
-    public void Limits_grow_with_the_delays_that_the_world_saw(string delay)
+    public void Liveness_limits_grow_with_the_observed_delays(string delay)
     {
         var (fast, slow) = (Run("members 3", 3 * Second).Liveness, Run($"members 3\n{delay}", 3 * Second).Liveness);
         Assert.True(slow.Hop >= TimeSpan.FromMilliseconds(50));

@@ -100,7 +100,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void With_several_holders_only_the_guard_counts()
+    public void A_shared_lock_requires_the_guard_but_not_token_order()
     {
         var (first, second) = (AcquireLock(_a, "/q/a"), AcquireLock(_b, "/q/b"));
         _b.Write(Guarded(second, "/dones"));

@@ -24,7 +24,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_holder_after_its_fence_excludes_no_other()
+    public void A_holder_past_its_fence_does_not_conflict_with_the_next_holder()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         checker.Acquired(Leader("a", 1, until: 5));
@@ -45,7 +45,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void Two_simultaneous_holders_are_found_when_a_reached_fence_moves()
+    public void Two_simultaneous_holders_are_detected_when_an_expired_lease_is_extended()
     {
         var (checker, until) = (new LockExclusion(() => _now, isWithinBound: true), 5.0);
         checker.Acquired(Leader("a", 1, 5) with { MayAct = now => now < Time(until) });
@@ -131,7 +131,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_holder_that_has_seen_newer_state_must_stop_within_a_timeout()
+    public void A_holder_that_has_seen_the_zxid_of_its_revocation_must_stop_within_a_timeout()
     {
         var checker = new LockRevocation();
         var held = Leader("a", 1, until: 100);
@@ -146,7 +146,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void Only_a_deletion_after_its_creation_revokes_a_znode_whose_path_is_used_again()
+    public void Deleting_an_earlier_znode_with_the_same_path_does_not_revoke_a_lock()
     {
         var checker = new LockRevocation();
         var held = Leader("a", 20, until: 100);
@@ -161,7 +161,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void After_its_fence_a_holder_does_not_hold_a_revoked_lock()
+    public void A_holder_past_its_fence_is_not_reported_for_keeping_a_revoked_lock()
     {
         var checker = new LockRevocation();
         var held = Leader("a", 1, until: 5);
@@ -183,7 +183,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_late_act_is_checked_by_its_token_alone()
+    public void A_delayed_request_with_an_old_token_is_rejected_but_not_reported_as_a_stale_leader()
     {
         var ledger = new FencedResource("ledger", () => _now, static _ => { });
         Assert.True(ledger.Act("b", new(2), mayAct: true, ""));

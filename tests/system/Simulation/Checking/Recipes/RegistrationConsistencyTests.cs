@@ -18,7 +18,7 @@ public class RegistrationConsistencyTests
     private RegistrationConsistency Checker => _builder.HistoryCheckers.Registry;
 
     [Fact]
-    public void A_registered_instance_may_say_so_and_is_found_at_the_end()
+    public void An_instance_that_stays_registered_until_the_end_passes()
     {
         AddRegistrant(_registrant);
         _registrant.Write(Create(Path, flags: Ephemeral));

@@ -61,7 +61,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_session_is_dead_from_a_timeout_of_silence_until_it_is_closed()
+    public void A_session_counts_as_dead_after_a_silent_timeout_until_it_is_closed()
     {
         var a = _builder.AddClient(1);
         _builder.HistoryCheckers.Expiry.Touched(a.Session);
@@ -87,7 +87,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_plain_read_confirms_nothing()
+    public void A_plain_read_does_not_extend_the_fence()
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds - 100);
@@ -124,7 +124,7 @@ public class SessionExpiryTests
     [Theory]
     [InlineData(-1, false)]
     [InlineData(0, true)]
-    public void The_session_of_a_held_connection_is_touched_in_time(int milliseconds, bool isFound)
+    public void Expiry_of_a_throttled_session_is_a_violation_once_its_touch_is_due(int milliseconds, bool isFound)
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
@@ -139,7 +139,7 @@ public class SessionExpiryTests
     [Theory]
     [InlineData(999, false)]
     [InlineData(1001, true)]
-    public void A_held_connection_is_judged_by_the_decision_and_not_by_its_commit(int milliseconds, bool isFound)
+    public void Expiry_of_a_throttled_session_is_judged_at_decision_time_not_commit_time(int milliseconds, bool isFound)
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
@@ -152,7 +152,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_session_that_its_client_closes_need_not_be_kept()
+    public void A_client_may_close_its_own_session_while_throttled()
     {
         var a = _builder.AddClient(1);
         _builder.ThrottledSince = _builder.Now;
@@ -179,7 +179,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void Leaders_that_change_too_soon_for_a_session_are_excused_from_closing_it()
+    public void Leaders_whose_terms_are_too_short_need_not_expire_a_silent_session()
     {
         _builder.AddClient(1, timeout: 2 * HistoryBuilder.TimeoutMilliseconds);
         LeadersFor(HistoryBuilder.TimeoutMilliseconds, times: 8);

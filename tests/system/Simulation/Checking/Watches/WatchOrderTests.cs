@@ -140,7 +140,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_watch_that_no_replay_names_is_found()
+    public void A_watch_missing_from_setWatches_is_detected()
     {
         Arm(out var seen);
         _a.Reconnect();
