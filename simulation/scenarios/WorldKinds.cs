@@ -9,7 +9,7 @@ internal static class WorldKinds
         new("ordinary", Weight: 439, Swarm.DrawOrdinaryWorld,
             "Random clients and settings meet random network, disk, clock and process faults.", AddsFaults: false);
 
-    /// <summary>All worlds. Their weights add up to roughly 1,000.</summary>
+    /// <summary>All worlds. A seed selects one with a probability proportional to its weight.</summary>
     public static IReadOnlyList<WorldKind> All { get; } =
     [
         Ordinary,

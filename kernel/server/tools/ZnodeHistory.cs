@@ -52,7 +52,7 @@ internal sealed class ZnodeHistory(string path)
             Add(machine, HistoryEventKind.Present, machine.Tree.PathOf(slot), new(stat.Ctime), stat.Czxid, SessionId.None,
                 CommandKind.Write);
         }
-        // An import keeps the children in ZooKeeper's order, which is not that of their creation.
+        // The znodes were visited in tree order, but a history lists them in creation order.
         Events.Sort(static (a, b) => a.Zxid != b.Zxid ? a.Zxid.Value.CompareTo(b.Zxid.Value) : string.CompareOrdinal(a.Path, b.Path));
     }
 

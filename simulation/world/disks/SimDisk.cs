@@ -99,7 +99,7 @@ internal sealed class SimDisk(
         }
     }
 
-    /// <summary>The number of snapshots that became durable, written by the member or received.</summary>
+    /// <summary>The number of flushes of snapshot files, whether the member wrote or received them.</summary>
     public int Snapshots { get; private set; }
 
     /// <summary>Calls a function once, before or after a flush of a kind of file. If it returns true, the power fails then.</summary>
