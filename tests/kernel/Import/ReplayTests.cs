@@ -124,7 +124,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Deleting_a_missing_znode_still_raises_the_cversion_of_the_parent()
+    public void Deleting_a_missing_znode_still_raises_the_pzxid_of_the_parent()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes(rootCversion: 1, rootPzxid: 3);

@@ -11,7 +11,7 @@ public class HandshakeTests
     [Theory]
     [InlineData(true, 37)]
     [InlineData(null, 36)]
-    public void A_new_session_has_the_requested_timeout(bool? readOnly, int length)
+    public void The_connect_response_has_the_read_only_flag_only_if_the_request_had_it(bool? readOnly, int length)
     {
         var client = _world.Open();
         client.Send(RequestFrames.Connect(readOnly: readOnly));

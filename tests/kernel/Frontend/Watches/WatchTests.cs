@@ -252,7 +252,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void All_watchers_share_one_frame()
+    public void Every_watcher_of_a_znode_gets_the_event()
     {
         var others = Enumerable.Range(0, 50).Select(_ => _world.Client()).ToArray();
         foreach (var other in others)
