@@ -5,7 +5,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Coyote;
 
 /// <summary>
-/// Group commit: clients send entries, the kernel writes them with one flush at a time, and the disk thread reports completions.
+/// Tests group commit under Coyote: clients send entries, the kernel writes them with at most one flush in flight, and the disk thread
+/// reports completions.
 /// </summary>
 [Collection("coyote")]
 [Slow]
@@ -33,7 +34,7 @@ public class GroupCommitScenarios
                 await mailbox.Put(QueuedInput.Of(OperatorRequest.Snapshot));
         })).ToArray();
 
-        // The kernel's part: entries that arrive during a flush are written with the next one.
+        // This loop stands in for the kernel. Entries that arrive during a flush become durable with the next flush.
         var effects = new Effects();
         var batch = new QueuedInput[16];
         var entry = new byte[sizeof(long)];
@@ -70,7 +71,7 @@ public class GroupCommitScenarios
         thread.Stop();
     }
 
-    /// <summary>A disk whose durable data is only what was flushed.</summary>
+    /// <summary>A fake disk that counts the entries written to it, and treats them as durable only after a flush.</summary>
     private sealed class FlushCountingDisk : IDisk
     {
         private readonly object _gate = new();

@@ -5,7 +5,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>The kernel thread, and threads that run its batches inline.</summary>
+/// <summary>
+/// Tests races between the kernel thread and producer threads that run a batch inline, on their own thread, while the kernel thread is
+/// idle.
+/// </summary>
 [Collection("coyote")]
 [Slow]
 public class InlineBatchScenarios

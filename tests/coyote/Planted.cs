@@ -10,41 +10,58 @@ internal enum Race
     SleepAfterLooking,
     /// <summary>Closing the mailbox does not wake producers that wait for space.</summary>
     CloseForgetsProducers,
-    /// <summary>A producer begins an inline batch although the kernel thread does not wait any more.</summary>
+    /// <summary>A producer begins an inline batch although the kernel thread has already woken up, so two batches can overlap.</summary>
     InlineWhileAwake,
     /// <summary>The kernel thread wakes, and does not wait for the end of an inline batch.</summary>
     WakeDuringInline,
     /// <summary>Inputs that arrive during an inline batch do not wake the kernel thread.</summary>
     InlineForgetsInputs,
-    /// <summary>An inline batch sets an earlier deadline, and the kernel thread goes on waiting for the former one.</summary>
+    /// <summary>An inline batch sets an earlier deadline, but the kernel thread keeps sleeping until the old one.</summary>
     InlineForgetsDeadline,
     /// <summary>The kernel thread runs another batch after an inline batch has thrown.</summary>
     BatchAfterException,
-    /// <summary>The sender finds no more data, releases the lock, and only then records that it has stopped.</summary>
+    /// <summary>
+    /// The send loop finds no more data, releases the lock, and only then records that it has stopped. Bytes appended in between stay
+    /// unsent.
+    /// </summary>
     StopAfterLooking,
-    /// <summary>The congestion of a client is checked before the sent bytes are subtracted.</summary>
+    /// <summary>
+    /// A connection is checked for congestion before the bytes just sent are subtracted from its backlog, so it fails to signal that it has
+    /// drained.
+    /// </summary>
     CongestionBeforeSubtraction,
-    /// <summary>A flush is reported as complete before it is.</summary>
+    /// <summary>A flush is reported as complete before the disk has performed it.</summary>
     AnswerBeforeFlush,
-    /// <summary>The poller receives, releases the lock, and only then records that the receive has ended.</summary>
+    /// <summary>
+    /// The poller reads from a socket, releases the lock, and only then marks the pending receive as finished. Closing the socket in
+    /// between completes the receive twice.
+    /// </summary>
     ReceiveEndsAfterLooking,
-    /// <summary>A throttled connection misses its release.</summary>
+    /// <summary>A paused connection misses the signal to resume reading, and stays paused forever.</summary>
     HoldWithoutLock,
     /// <summary>
-    /// The client's pump records its end only after it has checked everything. Requests that arrive in between start no new run.
+    /// The client's pump finds no more work, and records that it has stopped in a separate step. A request that arrives in between does not
+    /// restart the pump.
     /// </summary>
     PumpEndsAfterLooking,
-    /// <summary>Callers are completed before the next run is scheduled, so a caller that blocks delays the others.</summary>
+    /// <summary>
+    /// The client's pump completes callers' tasks before it schedules its next run, so a continuation that blocks delays the other callers.
+    /// </summary>
     CompleteWithoutNextRun,
-    /// <summary>A timer becomes the earliest, but the deadline thread keeps waiting for a later one.</summary>
+    /// <summary>A new timer is due before all others, but the deadline thread is not woken and keeps waiting for a later timer.</summary>
     DeadlineWakesNobody,
-    /// <summary>The deadline thread finds no timer, releases the lock, and only then records that it has exited.</summary>
+    /// <summary>
+    /// The deadline thread finds no timer, releases the lock, and only then records that it has exited. A timer added in between has no
+    /// thread to fire it.
+    /// </summary>
     DeadlinesEndAfterLooking,
-    /// <summary>A cancellation callback runs before another thread is started for the callbacks queued after it.</summary>
+    /// <summary>
+    /// A cancellation callback runs before another thread is started for the remaining callbacks, so a callback that blocks delays them.
+    /// </summary>
     CallbackWithoutNextThread,
 }
 
-/// <summary>The active race.</summary>
+/// <summary>Selects which deliberately planted race is enabled in the code under test.</summary>
 internal static class Planted
 {
     public static Race Active { get; set; }

@@ -5,7 +5,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>One thread polls a socket while another closes it. The socket is real, but no call on it blocks.</summary>
+/// <summary>
+/// Tests the race in which one thread polls a socket while another closes it. The socket is real, but no call on it blocks.
+/// </summary>
 [Collection("coyote")]
 [Slow]
 public class PolledSocketScenarios

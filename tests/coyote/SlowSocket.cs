@@ -2,7 +2,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>A connection that transfers a few bytes at a time, whenever the schedule permits.</summary>
+/// <summary>
+/// A fake transport that transfers a few bytes per call. Its asynchronous calls yield, so that Coyote can interleave other threads.
+/// </summary>
 internal sealed class SlowSocket(int atOnce, byte[] incoming) : Transport
 {
     private readonly object _gate = new();

@@ -6,7 +6,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>Connections under load while their server stops, and connections that are throttled and released while they send.</summary>
+/// <summary>
+/// Tests races when a server shuts down with busy client connections, and when reading from a connection is paused and resumed.
+/// </summary>
 [Collection("coyote")]
 [Slow]
 public class StopScenarios
@@ -38,7 +40,7 @@ public class StopScenarios
         }
         var running = clients.Select(client => Task.Run(client.Run)).ToArray();
 
-        // The kernel thread answers some requests and then ends, whatever has arrived by then.
+        // Act as the kernel thread: answer two batches, and then shut down even if more requests are queued.
         var batch = new QueuedInput[2];
         for (var batches = 0; batches < 2; batches++)
         {

@@ -3,7 +3,10 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>The output of a connection: the kernel thread appends and flushes, while a continuation sends the rest.</summary>
+/// <summary>
+/// Tests races on a connection's output buffer: the kernel thread appends and flushes, while an asynchronous continuation sends the bytes
+/// that the socket did not accept immediately.
+/// </summary>
 [Collection("coyote")]
 [Slow]
 public class WriterScenarios

@@ -91,7 +91,7 @@ internal static class Commands
         return Directory.Exists(folder) ? [.. Directory.GetFiles(folder).Order(StringComparer.Ordinal)] : [];
     }
 
-    /// <summary>Runs files, and returns each different failure with the smallest file that causes it.</summary>
+    /// <summary>Runs the target on the given files, and returns each distinct failure with the smallest file that causes it.</summary>
     private static List<string> FailuresOf(FuzzTarget target, string[] files) =>
     [
         .. files.OrderBy(static file => new FileInfo(file).Length)

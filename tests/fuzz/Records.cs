@@ -1,6 +1,9 @@
 namespace Quorate.Fuzz;
 
-/// <summary>An input as a list of records. Unlike lengths, separators stay right when the fuzzer inserts or deletes bytes.</summary>
+/// <summary>
+/// Splits a fuzzer input into records, and joins records into an input. Records are delimited by a separator, because length prefixes would
+/// become invalid when the fuzzer inserts or deletes bytes.
+/// </summary>
 internal static class Records
 {
     private const int CountMax = 100;

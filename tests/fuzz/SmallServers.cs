@@ -3,10 +3,12 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Fuzz;
 
-/// <summary>Servers in memory and in virtual time, with limits that a short input can reach.</summary>
+/// <summary>
+/// Starts and checks in-memory servers that run in virtual time. Their limits are low enough for a short fuzzer input to reach.
+/// </summary>
 internal static class SmallServers
 {
-    /// <summary>A time after which every session of a <see cref="Connect"/> has expired, unless its client sends.</summary>
+    /// <summary>Long enough for an idle session that was opened by <see cref="Connect"/> to expire.</summary>
     public static readonly TimeSpan Expiry = TimeSpan.FromSeconds(5);
 
     private static readonly DateTimeOffset Now = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -37,8 +39,8 @@ internal static class SmallServers
 
     public static WallTime WallTime => new(Now.ToUnixTimeMilliseconds());
 
-    /// <summary>Starts an ensemble. The disk is that of its first member.</summary>
-    /// <exception cref="InvalidOperationException">The server has refused the disk.</exception>
+    /// <summary>Starts a cluster whose first member uses the given disk.</summary>
+    /// <exception cref="InvalidOperationException">The server rejected the disk's contents.</exception>
     public static MemoryEnsemble Start(MemoryDisk? disk = null, int members = 1) =>
         MemoryEnsemble.Start(new() { Time = new ManualTime(Now), Limits = Limits, Settings = Settings, Disk = disk ?? new() }, members);
 
@@ -54,7 +56,10 @@ internal static class SmallServers
 
     public static byte[] Framed(ReadOnlySpan<byte> request) => new JuteBytes().Buffer(request).ToArray();
 
-    /// <summary>Checks a server that has accepted an input: it serves, its tree passes the audit, and a restart loses nothing.</summary>
+    /// <summary>
+    /// Checks that a server is still healthy after it has accepted a fuzzer input: it serves requests, its tree passes the consistency
+    /// audit, and a restart preserves its state.
+    /// </summary>
     public static void Exercise(MemoryEnsemble ensemble)
     {
         var member = ensemble.Members[0];
@@ -69,7 +74,9 @@ internal static class SmallServers
         FuzzTarget.Require(member.Server.Machine.ContentDigest == digest, "A restart has changed the state.");
     }
 
-    /// <summary>Writes a new data folder as a tool does, and checks a server on it.</summary>
+    /// <summary>
+    /// Lets an offline tool, such as restore, write a new data directory. Then starts a server on that directory and checks its health.
+    /// </summary>
     public static void ExerciseNewFolder(Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)
     {
         var disk = new MemoryDisk();
@@ -78,7 +85,10 @@ internal static class SmallServers
         Exercise(ensemble);
     }
 
-    /// <summary>Performs the disk requests of a tool, and all that follow from their completions.</summary>
+    /// <summary>
+    /// Performs the disk requests that <paramref name="begin"/> issues, and passes each result to <paramref name="done"/>, which may issue
+    /// more. Returns when no requests remain.
+    /// </summary>
     public static void Run(this MemoryDisk disk, Action<Effects> begin, Action<DiskTicket, DiskOutcome, ReadOnlySpan<byte>, Effects> done)
     {
         var requests = new Effects();
@@ -95,7 +105,7 @@ internal static class SmallServers
         }
     }
 
-    /// <summary>Returns a whole file; no bytes if it is missing.</summary>
+    /// <summary>Returns the contents of the given file, or an empty array if it does not exist.</summary>
     public static byte[] Read(this MemoryDisk disk, DiskFile file)
     {
         byte[] content = [];

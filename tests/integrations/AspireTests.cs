@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Tests.Integrations;
 
-/// <summary>An app host with Aspire's real orchestrator, which starts the command quorate.</summary>
+/// <summary>Tests the Aspire integration with Aspire's real orchestrator, which launches the <c>quorate</c> executable.</summary>
 [Slow]
 public sealed class AspireTests
 {
@@ -74,7 +74,7 @@ public sealed class AspireTests
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && X86Base.X64.IsSupported, "the tests have Aspire's orchestrator for linux-x64");
         var builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { DisableDashboard = true, Args = arguments });
-        // Aspire requires the path, even without a dashboard.
+        // Aspire requires a dashboard path even when the dashboard is disabled.
         builder.Configuration["DcpPublisher:DashboardPath"] = "unused";
         builder.Configuration["DcpPublisher:WaitForResourceCleanup"] = "true";
         builder.Services.AddLogging(static logging => logging.SetMinimumLevel(LogLevel.Critical));

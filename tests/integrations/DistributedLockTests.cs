@@ -3,7 +3,9 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Integrations;
 
-/// <summary>The provider keeps the contracts of the DistributedLock library. Time passes only when a test advances it.</summary>
+/// <summary>
+/// Tests that Quorate's provider satisfies the contracts of the DistributedLock library. Time passes only when a test advances it.
+/// </summary>
 public sealed class DistributedLockTests : IAsyncDisposable
 {
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
@@ -125,7 +127,8 @@ public sealed class DistributedLockTests : IAsyncDisposable
         while (handle.Lease.MayAct)
         {
             Assert.False(handle.HandleLostToken.IsCancellationRequested);
-            _ensemble.Advance(TimeSpan.FromMilliseconds(20));   // the fence is 40 ms before the end of the session
+            // Use small steps, because the lease ends only 40 ms before the session expires, and the loop must stop in between.
+            _ensemble.Advance(TimeSpan.FromMilliseconds(20));
         }
         await Until(() => handle.HandleLostToken.IsCancellationRequested);
         Assert.Null(await successor.TryAcquireAsync(default, Cancel));
@@ -148,7 +151,10 @@ public sealed class DistributedLockTests : IAsyncDisposable
         return token.IsCancellationRequested;
     });
 
-    /// <summary>Acquires a lock and returns only a value taken from the handle, so that the test does not keep the handle itself.</summary>
+    /// <summary>
+    /// Acquires a lock and returns only the value that <paramref name="keep"/> selects, so that the test holds no direct reference that
+    /// would prevent garbage collection of the handle.
+    /// </summary>
     private Task<T> Acquire<T>(string name, Func<QuorateSynchronizationHandle, T> keep) =>
         Task.Run(async () => keep((QuorateSynchronizationHandle)await _locks.AcquireLockAsync(name, null, Cancel)), Cancel);
 }

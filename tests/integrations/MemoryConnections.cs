@@ -2,7 +2,9 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Integrations;
 
-/// <summary>Connections to an ensemble in memory, with sessions that outlast a slow machine.</summary>
+/// <summary>
+/// Creates connections to an in-memory cluster. The session timeout is long, so that sessions do not expire on a slow test machine.
+/// </summary>
 internal static class MemoryConnections
 {
     public static QuorateConnection Over(MemoryTransport transport, string servers = "member-1", string? credential = null) =>

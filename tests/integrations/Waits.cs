@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Integrations;
 
-/// <summary>Waits for events, with a timeout that only ends a test that hangs.</summary>
+/// <summary>Helpers that poll until a condition holds. The timeout is generous, because its only purpose is to fail a hung test.</summary>
 internal static class Waits
 {
     public static readonly TimeSpan HangTimeout = TimeSpan.FromMinutes(3);

@@ -4,10 +4,13 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Fuzz;
 
-/// <summary>A backup that is restored and served. A restart and a member that receives a snapshot use the same reader.</summary>
+/// <summary>
+/// Fuzzes restoring a backup and serving from it. This also covers the snapshot reader that a server uses when it restarts or receives a
+/// snapshot.
+/// </summary>
 /// <remarks>
-/// The records are the payload of the backup's header, the payload of the snapshot's header chunk, and then those of the snapshot. The
-/// target adds the checksums, the sizes and the digest, as a faulty writer would.
+/// The first input record is the payload of the backup header, the second is the payload of the snapshot's header chunk, and the rest are
+/// snapshot records. The target adds valid checksums, sizes and a digest, so the file looks like the output of a buggy writer.
 /// </remarks>
 internal sealed class Backups : FuzzTarget
 {

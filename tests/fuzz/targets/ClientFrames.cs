@@ -1,6 +1,8 @@
 namespace Quorate.Fuzz;
 
-/// <summary>What four clients send to a server. Each record begins with a byte that names the client and the action.</summary>
+/// <summary>
+/// Fuzzes the client protocol with four clients of one server. The first byte of each input record selects the client and its action.
+/// </summary>
 internal sealed class ClientFrames : FuzzTarget
 {
     private const int Clients = 4;
@@ -12,7 +14,7 @@ internal sealed class ClientFrames : FuzzTarget
         /// <summary>Opens another connection, and sends the bytes of the record unchanged.</summary>
         Open,
         Close,
-        /// <summary>Lets 20 ms pass for each unit of the record's last byte.</summary>
+        /// <summary>Advances the clock by 20 ms times the value of the record's last byte.</summary>
         Wait,
         Snapshot,
     }

@@ -4,7 +4,9 @@ using Quorate.Cli.NameServer;
 
 namespace Quorate.Fuzz;
 
-/// <summary>A query to <c>quorate dns</c>, as a datagram and over TCP. Its response must be well-formed, and must fit.</summary>
+/// <summary>
+/// Fuzzes <c>quorate dns</c> with queries over UDP and TCP. Each response must be well-formed and within the transport's size limit.
+/// </summary>
 internal sealed class DnsQueries : FuzzTarget
 {
     /// <summary>Enough instances that a response exceeds the minimum datagram size.</summary>
@@ -47,7 +49,10 @@ internal sealed class DnsQueries : FuzzTarget
         return response.ReturnCode == ReturnCode.NoError ? null : $"{response.ReturnCode}";
     }
 
-    /// <summary>Starts a server with a service and a leader. Its time stands still, and it runs until the process ends.</summary>
+    /// <summary>
+    /// Starts an in-memory server with a registered service and an election winner, and returns a DNS responder for them. The server's
+    /// clock is frozen, and it runs until the process exits.
+    /// </summary>
     private static async Task<DnsResponder> Start()
     {
         var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UtcNow) });

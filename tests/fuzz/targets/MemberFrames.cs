@@ -6,9 +6,10 @@ namespace Quorate.Fuzz;
 
 /// <summary>Fuzzes the peer frames that one of three members receives while it is partitioned. The partition then heals.</summary>
 /// <remarks>
-/// The first record is the index of the member. Each further record is a frame: the index of its sender, its kind, the difference of its
-/// term, the pause before it in units of 10 ms, and its body. The target adds the checksum and the chain values. Members trust each other,
-/// so forged frames may stop a member with a reason, but must not cause an exception.
+/// The first input record holds the index of the receiving member. Each further record describes a frame: the sender's index, the frame
+/// kind, the term relative to the initial term, the delay before delivery in units of 10 ms, and the body. The target adds valid checksums
+/// and chain values. Members trust each other, so a forged frame may make a member stop with an error message, but must not cause an
+/// exception.
 /// </remarks>
 internal sealed class MemberFrames : FuzzTarget
 {
@@ -114,7 +115,9 @@ internal sealed class MemberFrames : FuzzTarget
         ensemble.Advance(Election);
     }
 
-    /// <summary>Lets the others delete the entries that a member lacks, so that it gets a snapshot.</summary>
+    /// <summary>
+    /// Partitions the receiver until the leader has compacted the log entries that it is missing, so that it must catch up from a snapshot.
+    /// </summary>
     private static void FallBehind(MemoryEnsemble ensemble, MemoryMember receiver)
     {
         ensemble.Partition(receiver.Id.Value);

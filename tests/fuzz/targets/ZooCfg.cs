@@ -3,7 +3,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Fuzz;
 
-/// <summary>A zoo.cfg. A kernel must start with the settings and the limits of every file that is accepted.</summary>
+/// <summary>
+/// Fuzzes the zoo.cfg parser. If it accepts a file, the resulting settings and limits must also pass the kernel's validation.
+/// </summary>
 internal sealed class ZooCfg : FuzzTarget
 {
     private const string Members = """

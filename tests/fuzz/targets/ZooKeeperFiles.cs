@@ -7,10 +7,13 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Fuzz;
 
-/// <summary>A snapshot and a log of ZooKeeper that are imported and served, and also followed as in a takeover.</summary>
+/// <summary>
+/// Fuzzes the readers of ZooKeeper's snapshot and transaction log. The files are imported and served, and the log is also tailed, as it is
+/// during a takeover from a running ZooKeeper.
+/// </summary>
 /// <remarks>
-/// The first record has the zxid of the snapshot in one byte, and the snapshot up to its first checksum. The further records are the
-/// transactions. The target adds the checksums, and the import ignores ZooKeeper's digests, which no changed input would match.
+/// The first input record holds the snapshot's zxid in one byte, followed by the snapshot up to its first checksum. The other records are
+/// transactions. The target adds valid checksums, and the import ignores ZooKeeper's digests, which no mutated input would match.
 /// </remarks>
 internal sealed class ZooKeeperFiles : FuzzTarget
 {
@@ -18,7 +21,7 @@ internal sealed class ZooKeeperFiles : FuzzTarget
 
     public override string Name => "zookeeper";
 
-    /// <summary>Returns files that ZooKeeper has written.</summary>
+    /// <summary>Builds the seed inputs from snapshots and a log that a real ZooKeeper wrote.</summary>
     public override IEnumerable<byte[]> Seeds()
     {
         var folder = Path.Combine(Repository.Root, "tests", "kernel", "Import", "vectors");
@@ -57,7 +60,8 @@ internal sealed class ZooKeeperFiles : FuzzTarget
     }
 
     /// <summary>
-    /// Imports as little as possible, and applies the remaining transactions as log entries, which bypass the import's audit.
+    /// Imports as few transactions as possible, and applies the rest as log entries, as a takeover does. Those transactions bypass the
+    /// import's consistency audit.
     /// </summary>
     private static void Follow(Dictionary<string, byte[]> files)
     {

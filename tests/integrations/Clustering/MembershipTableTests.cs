@@ -3,7 +3,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Integrations.Clustering;
 
-/// <summary>The contract of Orleans' IMembershipTable.</summary>
+/// <summary>Tests that <c>MembershipTable</c> satisfies the contract of Orleans' <c>IMembershipTable</c>.</summary>
 public sealed class MembershipTableTests : IAsyncLifetime
 {
     private static readonly DateTime Start = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);

@@ -9,7 +9,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Integrations.Clustering;
 
-/// <summary>A grain that tells on which silo it is.</summary>
+/// <summary>A grain that reports which silo hosts it.</summary>
 public interface ILocatedGrain : IGrainWithIntegerKey
 {
     Task<SiloAddress> Silo();
@@ -20,7 +20,10 @@ public sealed class LocatedGrain(ILocalSiloDetails silo) : Grain, ILocatedGrain
     public Task<SiloAddress> Silo() => Task.FromResult(silo.SiloAddress);
 }
 
-/// <summary>Real silos and a client, which are connected over TCP, and an ensemble of three members.</summary>
+/// <summary>
+/// Tests Orleans clustering end to end: real silos and a client communicate over TCP, and keep their membership in a three-member Quorate
+/// cluster.
+/// </summary>
 public sealed class SiloTests
 {
     [Fact]
@@ -35,7 +38,8 @@ public sealed class SiloTests
         var (grains, key) = (client.Services.GetRequiredService<IGrainFactory>(), 0);
         await Until(async () => AddressOf(lost).Equals(await grains.GetGrain<ILocatedGrain>(++key).Silo()));
 
-        // The crashed silo cannot mark itself dead. The survivor must detect the crash, and record its vote after a leader change.
+        // The crashed silo cannot mark itself dead. The surviving silo must detect the crash and vote it dead in the membership table, even
+        // though Quorate's leader has crashed too.
         await Until(() => ensemble.Leader is not null);
         ensemble.Leader!.Kill();
         ((CrashingTable)lost.Services.GetRequiredService<IMembershipTable>()).HasCrashed = true;
@@ -47,7 +51,7 @@ public sealed class SiloTests
         Assert.Equal(SiloStatus.Dead, row.Status);
         Assert.Contains(AddressOf(survivor), row.SuspectTimes!.Select(static vote => vote.Item1));
 
-        // Calls fail until the client and the directory have learned of the loss.
+        // Grain calls fail until the client and the grain directory learn that the silo is dead.
         var grain = grains.GetGrain<ILocatedGrain>(key);
         await Until(async () => await Record.ExceptionAsync(grain.Silo) is null);
         Assert.Equal(AddressOf(survivor), await grain.Silo());

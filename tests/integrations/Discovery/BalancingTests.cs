@@ -7,7 +7,10 @@ using static Quorate.Tests.Integrations.Discovery.Deployment;
 
 namespace Quorate.Tests.Integrations.Discovery;
 
-/// <summary>Calls go to instances that work. The clock stands still, so an ejection ends only when a test says so.</summary>
+/// <summary>
+/// Tests that client-side load balancing sends calls to healthy instances. The clock is frozen, so an ejected instance stays ejected until
+/// a test advances time.
+/// </summary>
 public sealed class BalancingTests
 {
     private static readonly Uri Orders = new("http://orders/");

@@ -10,12 +10,17 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Integrations.Discovery;
 
-/// <summary>An ensemble in memory, and web applications on real ports that use it.</summary>
+/// <summary>
+/// A test harness that runs an in-memory cluster, and web applications on real ports that use the cluster for service discovery.
+/// </summary>
 internal sealed class Deployment : IAsyncDisposable
 {
     public const string Http = "http://127.0.0.1:0", Https = "https://127.0.0.1:0";
 
-    /// <summary>Null under Wine, which cannot create keys. The tests without HTTPS still run there.</summary>
+    /// <summary>
+    /// The HTTPS certificate of the service instances. It is null under Wine, which cannot create keys, so that the plain HTTP tests can
+    /// still run there.
+    /// </summary>
     private static readonly X509Certificate2? Certificate = CanCreateKeys() ? CertificateFor("orders") : null;
 
     private readonly List<WebApplication> _applications = [];
@@ -30,7 +35,7 @@ internal sealed class Deployment : IAsyncDisposable
 
     public MemoryEnsemble Ensemble { get; }
 
-    /// <summary>The registry as a third party sees it.</summary>
+    /// <summary>The test's own handle to the service registry, on a connection that no application shares.</summary>
     public ServiceRegistry Registry { get; }
 
     /// <summary>Creates a handler that trusts the certificate of the instances.</summary>
@@ -48,7 +53,7 @@ internal sealed class Deployment : IAsyncDisposable
     public static Task<string> Get(WebApplication caller, string uri = "http://orders/", string client = "orders") =>
         ClientOf(caller, client).GetStringAsync(new Uri(uri), Cancel);
 
-    /// <summary>Makes calls in a row, none of which may fail, and returns the different answers.</summary>
+    /// <summary>Makes 40 sequential HTTP calls and returns the distinct response bodies, sorted. Throws if any call fails.</summary>
     public static async Task<string[]> Answers(WebApplication caller, string uri = "http://orders/")
     {
         var answers = new SortedSet<string>(StringComparer.Ordinal);
@@ -84,7 +89,7 @@ internal sealed class Deployment : IAsyncDisposable
         return application;
     }
 
-    /// <summary>Starts an instance of orders, which answers with its name and the body of the request.</summary>
+    /// <summary>Starts an instance of the "orders" service, which responds with the given name followed by the request body.</summary>
     public Task<WebApplication> Instance(
         string name, Action<WebApplicationBuilder>? configure = null, Func<HttpContext, Task>? before = null, string urls = Http) => Start(
         configure ?? (static builder => builder.Services.AddQuorateServiceInstance("orders")),
@@ -95,7 +100,7 @@ internal sealed class Deployment : IAsyncDisposable
             await context.Response.WriteAsync(name + await body.ReadToEndAsync());
         }), urls);
 
-    /// <summary>Starts an application with two clients that do not share connections: orders and other.</summary>
+    /// <summary>Starts an application with two named HTTP clients, "orders" and "other", which have separate connection pools.</summary>
     public Task<WebApplication> Caller(Action<QuorateOptions>? options = null, Action<IHttpClientBuilder>? client = null) => Start(
         builder =>
         {

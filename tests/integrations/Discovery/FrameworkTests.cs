@@ -9,7 +9,7 @@ using static Quorate.Tests.Integrations.Discovery.Deployment;
 
 namespace Quorate.Tests.Integrations.Discovery;
 
-/// <summary>The registry with Microsoft's service discovery, gRPC and YARP.</summary>
+/// <summary>Tests that the service registry works with Microsoft's service discovery, gRPC and YARP.</summary>
 public sealed class FrameworkTests
 {
     [Theory]

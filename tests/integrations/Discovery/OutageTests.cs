@@ -9,7 +9,7 @@ using static Quorate.Tests.Integrations.Discovery.Deployment;
 
 namespace Quorate.Tests.Integrations.Discovery;
 
-/// <summary>The registry is never the reason for a failed call.</summary>
+/// <summary>Tests that calls between services keep working while the service registry is unavailable.</summary>
 public sealed class OutageTests
 {
     [Fact]
@@ -58,7 +58,8 @@ public sealed class OutageTests
         var first = await world.Caller(options => options.ServicesCacheDirectory = folder.Path);
         await Sees(first, static view => view.Instances.Count == 1);
         await Until(() => Directory.GetFiles(folder.Path, "*.json")
-            .Count(static file => !TempFolder.ReadShared(file).Contains("{}", StringComparison.Ordinal)) == 2);   // names and instances
+            // One cache file holds the service names, and the other holds the instances.
+            .Count(static file => !TempFolder.ReadShared(file).Contains("{}", StringComparison.Ordinal)) == 2);
         await first.StopAsync(Cancel);
         world.Ensemble.Members[0].Kill();
         Assert.Equal("a", await Get(await world.Caller(options => options.ServicesCacheDirectory = folder.Path)));

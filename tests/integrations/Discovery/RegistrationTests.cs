@@ -6,7 +6,7 @@ using static Quorate.Tests.Integrations.Discovery.Deployment;
 
 namespace Quorate.Tests.Integrations.Discovery;
 
-/// <summary>How an instance publishes its endpoints and readiness, from startup to shutdown.</summary>
+/// <summary>Tests how a service instance publishes its endpoints and readiness to the registry, from startup to shutdown.</summary>
 public sealed class RegistrationTests
 {
     [Theory]

@@ -2,10 +2,10 @@ using System.Data.Common;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>The database of a test, with the table ledger.</summary>
+/// <summary>A SQL database that belongs to one test. It has a table named <c>ledger</c>.</summary>
 internal sealed record Database(SqlFence Fence, DbProviderFactory Driver, string ConnectionString)
 {
-    /// <summary>The sessions of this test in PostgreSQL.</summary>
+    /// <summary>A SQL fragment to put after FROM, which selects this test's PostgreSQL sessions.</summary>
     public const string Sessions = "pg_stat_activity WHERE application_name = current_setting('application_name')";
 
     public static async Task Execute(DbTransaction transaction, string sql)
@@ -41,7 +41,7 @@ internal sealed record Database(SqlFence Fence, DbProviderFactory Driver, string
 
     public Task<List<string>> Entries() => Query("SELECT entry FROM ledger ORDER BY entry");
 
-    /// <summary>Adds an entry in a guarded transaction.</summary>
+    /// <summary>Inserts a ledger row in a transaction that first checks the given fencing token.</summary>
     public async Task Write(long token, string entry, string resource = "ledger")
     {
         await using var connection = await Open();
@@ -51,7 +51,9 @@ internal sealed record Database(SqlFence Fence, DbProviderFactory Driver, string
         await transaction.CommitAsync(Cancel);
     }
 
-    /// <summary>Waits until an operation waits for a lock in PostgreSQL. Fails if it ends instead.</summary>
+    /// <summary>
+    /// Waits until the given operation is blocked on a PostgreSQL lock. Fails the test if the operation completes instead.
+    /// </summary>
     public async Task AssertWaits(Task operation)
     {
         await Until(async () =>

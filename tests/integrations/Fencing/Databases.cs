@@ -6,7 +6,10 @@ using Npgsql;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>The databases of the tests: SQLite files, and schemas of a real PostgreSQL that starts when it is first needed.</summary>
+/// <summary>
+/// A fixture that creates test databases, each either a SQLite file or a schema in a real PostgreSQL server. The server starts on first
+/// use.
+/// </summary>
 public sealed class Databases : IAsyncDisposable
 {
     public const string PostgreSql = "PostgreSQL", Sqlite = "SQLite";
@@ -17,7 +20,7 @@ public sealed class Databases : IAsyncDisposable
 
     public Databases() => _port = new(Start);
 
-    /// <summary>Creates a database with the empty table ledger.</summary>
+    /// <summary>Creates a database with an empty <c>ledger</c> table and, optionally, the table of fencing tokens.</summary>
     internal async Task<Database> Create(string kind, bool hasFences = true)
     {
         var name = $"test_{Guid.NewGuid():n}";

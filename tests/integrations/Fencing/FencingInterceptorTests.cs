@@ -4,7 +4,7 @@ using Microsoft.EntityFrameworkCore;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>Each write of Entity Framework Core is guarded or fails.</summary>
+/// <summary>Tests that an Entity Framework Core write either has its fencing token checked or fails.</summary>
 [Slow]
 public sealed class FencingInterceptorTests(Databases databases)
 {

@@ -7,7 +7,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>No request runs after, or at the same time as, a request with a higher token for the same resource.</summary>
+/// <summary>
+/// Tests HTTP fencing: a request never runs after, or concurrently with, one that has a higher fencing token for the same resource.
+/// </summary>
 public sealed class HttpFencingTests(Databases databases)
 {
     [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>Two leaders in processes of their own, a server, a real PostgreSQL and a web service.</summary>
+/// <summary>
+/// Tests end to end that fencing stops a paused leader. Two leader processes use a Quorate server, and write to PostgreSQL and to a web
+/// service.
+/// </summary>
 [Slow]
 public sealed class PausedLeaderTests(Databases databases)
 {

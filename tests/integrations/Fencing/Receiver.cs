@@ -6,7 +6,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>An instance of a web service on Kestrel. A POST to /RESOURCE needs a token, and adds its body to the entries.</summary>
+/// <summary>
+/// A test web service on Kestrel. A POST to <c>/{resource}</c> requires a fencing token, and appends the request body to <c>Entries</c>.
+/// </summary>
 internal sealed class Receiver : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -57,7 +59,10 @@ internal sealed class Receiver : IAsyncDisposable
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(Cancel);
     }
 
-    /// <summary>Posts the entry "paused". Returns the request when it has passed the check and waits for <see cref="Resume"/>.</summary>
+    /// <summary>
+    /// Starts a request that passes the fencing check and then blocks until <see cref="Resume"/> is called. Returns the request's task once
+    /// it is blocked.
+    /// </summary>
     public async Task<Task> PostAndPause(long token)
     {
         var request = Post(token, "paused");

@@ -5,7 +5,7 @@ using IsolationLevel = System.Data.IsolationLevel;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>No transaction commits after a transaction with a higher token for the same resource.</summary>
+/// <summary>Tests SQL fencing: a transaction never commits after one that has a higher fencing token for the same resource.</summary>
 [Slow]
 public sealed class SqlFenceTests(Databases databases)
 {
@@ -78,7 +78,8 @@ public sealed class SqlFenceTests(Databases databases)
         command.CommandText = $"SET idle_in_transaction_session_timeout = '{ofConnection}'";
         await command.ExecuteNonQueryAsync(Cancel);
         command.CommandText = "SHOW idle_in_transaction_session_timeout";
-        for (var round = 0; round < 2; round++)   // the guard inserts its row, and then updates it
+        // Cover both paths: GuardAsync inserts the token row in the first round, and updates it in the second.
+        for (var round = 0; round < 2; round++)
         {
             await using var transaction = await connection.BeginTransactionAsync(Cancel);
             await fence.GuardAsync(transaction, "ledger", New, Cancel);
@@ -115,7 +116,10 @@ public sealed class SqlFenceTests(Databases databases)
         }
     }
 
-    /// <summary>Guards a transaction while another guarded transaction runs, which then commits. Returns the outcome.</summary>
+    /// <summary>
+    /// Checks <paramref name="arrivingToken"/> in one transaction while another transaction with <paramref name="runningToken"/> is open.
+    /// Then commits the open transaction, and returns the outcome of the check.
+    /// </summary>
     private async Task<string> Race(IsolationLevel level, bool hasRow, long runningToken, long arrivingToken)
     {
         var database = await databases.Create(Databases.PostgreSql);

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Mvc;
 
 namespace Quorate.Tests.Integrations.Fencing;
 
-/// <summary>A controller that answers with the token of its scope.</summary>
+/// <summary>A controller that responds with the fencing token of the current <c>FencingScope</c>.</summary>
 public sealed class TokenController : ControllerBase
 {
     [Route("/controller/token")]

@@ -4,7 +4,10 @@ using Quorate.Kernel.Admission;
 
 namespace Quorate.Tests.Admission;
 
-/// <summary>The rules of the admission gate (kernel/docs/design/admission.md#the-admission-gate).</summary>
+/// <summary>
+/// Tests the admission gate, which decides when new connections may handshake and reach the server
+/// (kernel/docs/design/admission.md#the-admission-gate).
+/// </summary>
 public sealed class AdmissionGateTests
 {
     private const int Slots = 4;
@@ -90,7 +93,7 @@ public sealed class AdmissionGateTests
     [Fact]
     public void Stalled_handshakes_lose_their_slot_to_another_address_immediately_and_to_their_own_after_a_delay()
     {
-        Enter(Stranger);   // silent, so it takes no slot
+        Enter(Stranger);   // This connection sends nothing, so it takes no TLS handshake slot.
         var stalled = Call(Slots + 1, Stranger, tls: true);
         for (var i = 0; i < Slots; i++)
             Step();
@@ -202,7 +205,8 @@ public sealed class AdmissionGateTests
         var pacer = new AcceptPacer();
         for (var tick = 0; tick < 40; tick++)
         {
-            // The crowd fills the backlog once in each tick. At first all its connections are dead, so nobody is admitted.
+            // The connection storm refills the listen backlog on every tick. In the first two ticks, the clients have already disconnected,
+            // so none is admitted.
             var offered = (pacer.Backlog ?? WholeBacklog) + 1;
             var accepted = Math.Min(offered, Capacity);
             pacer.CountAccept(AdmissionGate.TickInterval * accepted / Capacity, wasBacklogEmpty: offered <= Capacity);
@@ -262,7 +266,9 @@ public sealed class AdmissionGateTests
         return caller;
     }
 
-    /// <summary>Adds connections whose first bytes have arrived. Without an address, each has its own.</summary>
+    /// <summary>
+    /// Adds connections whose first bytes have arrived. If <paramref name="address"/> is null, each comes from a different address.
+    /// </summary>
     private Caller[] Call(int count, ulong? address = null, bool tls = false)
     {
         var callers = new Caller[count];
@@ -275,7 +281,7 @@ public sealed class AdmissionGateTests
         return callers;
     }
 
-    /// <summary>Ends the oldest step, and returns its connection.</summary>
+    /// <summary>Completes the handshake step that has been running longest, and returns its connection.</summary>
     private Caller Step()
     {
         var caller = _running.Dequeue();

@@ -3,7 +3,7 @@ using Quorate.Kernel.Admission;
 
 namespace Quorate.Tests.Admission;
 
-/// <summary>Inputs from members have priority over inputs from clients.</summary>
+/// <summary>Tests that the server's input queue gives inputs from cluster members priority over inputs from clients.</summary>
 public sealed class InputQueueTests
 {
     private const int PassesMax = InputQueue<int>.PassesMax;

@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Allocation;
 
-/// <summary>After a warm-up, a request allocates nothing on its whole way from frame to flush to reply.</summary>
+/// <summary>Tests that a warmed-up server allocates no memory while it parses a request, flushes it to the log and replies.</summary>
 public class ServerAllocationTests
 {
     [Theory]
@@ -24,7 +24,8 @@ public class ServerAllocationTests
     public void A_request_allocates_nothing(string what)
     {
         var load = new Load(Frames(what));
-        // Recompiled methods can add bytes to single rounds. A request that allocates does so in every round.
+        // JIT recompilation can add allocations to individual measurements. A request that allocates would do so in all of them, so one
+        // measurement of zero is enough.
         var bytes = Enumerable.Range(0, 6).Select(_ => load.BytesOf(rounds: 1500)).ToArray();
         Assert.Contains(0, bytes[1..]);
     }
@@ -56,7 +57,10 @@ public class ServerAllocationTests
         MultiOperations.Write(
             w, [MultiOperations.Set("/a", "from a multi"), MultiOperations.Set("/a", "again"), MultiOperations.Set(path, "and again")]));
 
-    /// <summary>A server whose replies are only counted, and whose disk requests succeed one batch later.</summary>
+    /// <summary>
+    /// A test harness that sends requests to a server repeatedly. It only counts the reply bytes, and completes each disk request in the
+    /// next batch.
+    /// </summary>
     private sealed class Load
     {
         private const int Clients = 4;
@@ -135,7 +139,7 @@ public class ServerAllocationTests
             }
         }
 
-        // The disk is empty, so an empty list of files starts a new ensemble.
+        // Disk completions carry no data, so the server sees an empty data directory at startup and creates a new cluster.
         private void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes) =>
             _driver.Deliver(new() { Now = _now, Kind = kind, Subject = subject, Bytes = bytes });
     }

@@ -6,7 +6,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>Which clients are served, delayed or evicted when memory is short (kernel/docs/design/flow.md#the-budget-of-clients).</summary>
+/// <summary>
+/// Tests which clients are served, delayed or evicted when the memory budget for clients runs low
+/// (kernel/docs/design/flow.md#the-budget-of-clients).
+/// </summary>
 public class ClientBudgetTests
 {
     private const int Megabyte = 1 << 20;
@@ -67,7 +70,9 @@ public class ClientBudgetTests
         largest.Client.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
     }
 
-    /// <summary>Eight of these watches take 1/64 of the budget.</summary>
+    /// <summary>
+    /// Eight of this test's watches use 1/64 of the client memory budget, so 6 watches are normal use and 300 represent a leak.
+    /// </summary>
     [Theory]
     [InlineData(6, false), InlineData(300, true)]
     public void Unauthenticated_sessions_evict_only_a_connection_that_leaks_watches(int watches, bool isDisplaced)
@@ -161,7 +166,10 @@ public class ClientBudgetTests
         lister.Children("/").SendAll().Expect("children SystemError");
     }
 
-    /// <summary>In a step, a client asks for watches, or brings them from another member. Clients that are closed come back.</summary>
+    /// <summary>
+    /// In each random step, a client either adds watches, or reconnects and restores them as if it came from another member. Afterwards,
+    /// evicted clients try to reconnect.
+    /// </summary>
     [Fact]
     public void No_open_connection_lacks_a_watch_and_no_client_is_closed_again_and_again() =>
         Gen.Select(Gen.Int[0, 5], Gen.Int[1, 200], Gen.Bool).Array[1, 10].Sample(static steps =>
@@ -305,7 +313,7 @@ public class ClientBudgetTests
             Reconnect();
         }
 
-        /// <summary>Returns whether the server has let the session in.</summary>
+        /// <summary>Reconnects and restores the watches. Returns whether the server accepted the session.</summary>
         public bool Reconnect()
         {
             var next = Client.Reattach();

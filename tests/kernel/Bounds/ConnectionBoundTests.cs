@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>The limits of each connection and of all connections together.</summary>
+/// <summary>Tests the resource limits that apply to each connection, and those that apply to all connections together.</summary>
 public class ConnectionBoundTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
@@ -158,7 +158,8 @@ public class ConnectionBoundTests
             world.Deliver(InputKind.ClientDrained, greedy.Id.Value, []);
             other.Get("/big").SendAll();
         });
-        Assert.Equal(2_000, before);   // only the replies in the read window; the rest follow in later batches
+        // The greedy client got only two 1000-byte replies before the other client was served. The rest follow in later batches.
+        Assert.Equal(2_000, before);
         Assert.Equal(50, greedy.Take().Length);
     }
 

@@ -4,12 +4,18 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>At a state size limit, a server rejects only growth, even after a restart, and logs which limit was hit.</summary>
+/// <summary>
+/// Tests that a server at a state size limit rejects only requests that would exceed it, even after a restart, and logs which limit was
+/// hit.
+/// </summary>
 public class FullStateTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
-    /// <summary>A limit with its key, requests that reach it, a request that would exceed it, and its answer.</summary>
+    /// <summary>
+    /// A test case: a limit's zoo.cfg key and value, the requests that reach the limit, a request that would exceed it, and the expected
+    /// error reply.
+    /// </summary>
     private sealed record Case(
         string Key, Limits Limits, Action<WorldClient> Fill, Func<SoloWorld, WorldClient, WorldClient> Grow, string Refusal);
 

@@ -4,14 +4,20 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>A connection that exceeds a limit is closed, with the limit in the log. Its session and all others go on.</summary>
+/// <summary>
+/// Tests that the server closes a connection that exceeds a limit, and logs the limit's name. The client's session survives, and other
+/// clients are unaffected.
+/// </summary>
 public class GreedyConnectionTests
 {
     private const int Recursive = 1;
 
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
-    /// <summary>A limit, its key in a zoo.cfg, and how the first client exceeds it; the second one may help.</summary>
+    /// <summary>
+    /// A test case: a limit, its zoo.cfg key, and an action that makes one client exceed it. The action also gets a second client, whose
+    /// writes can trigger the first client's watches.
+    /// </summary>
     private sealed record Case(Limits Limits, string Key, Action<WorldClient, WorldClient> Exceed);
 
     private static readonly Dictionary<string, Case> Cases = new()

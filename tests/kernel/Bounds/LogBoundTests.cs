@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>The limits on pending writes. At each limit, clients that write have to wait, and no request is lost.</summary>
+/// <summary>Tests the limits on pending writes. Each limit applies backpressure to writing clients, and no request is lost.</summary>
 public class LogBoundTests
 {
     public static TheoryData<string, Limits> Bounds => new()
@@ -141,7 +141,8 @@ public class LogBoundTests
         };
         world.Execute(OperatorRequest.Snapshot);
         world.Wait(5);
-        Assert.InRange(asked, InFlight / 2, InFlight + Chunk);     // and not three megabytes
+        // The snapshot writer has paused near the in-flight limit, instead of queuing the whole 3 MB snapshot.
+        Assert.InRange(asked, InFlight / 2, InFlight + Chunk);
         var most = 0L;
         for (var turns = 0; world.Disk.Waiting > 0; turns++)
         {

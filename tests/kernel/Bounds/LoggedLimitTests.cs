@@ -3,7 +3,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>Hitting a limit that ZooKeeper lacks logs its name. <see cref="FullStateTests"/> covers the state size limits.</summary>
+/// <summary>
+/// Tests that the server logs the name of a Quorate-specific limit when a client hits it. <see cref="FullStateTests"/> covers the state
+/// size limits.
+/// </summary>
 public class LoggedLimitTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };

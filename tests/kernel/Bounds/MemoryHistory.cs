@@ -11,30 +11,36 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>What clients do in a phase of a <see cref="MemoryHistory"/>. Each goes on until a limit stops it.</summary>
+/// <summary>
+/// The workload of one phase of a <see cref="MemoryHistory"/>. Workloads that fill memory continue until they reach a server limit.
+/// </summary>
 internal enum PhaseKind
 {
     Data,
     Names,
     EphemeralNames,
-    /// <summary>Znodes with one child each.</summary>
+    /// <summary>Creates chains of nested znodes, in which every parent has exactly one child.</summary>
     Parents,
     Acls,
-    /// <summary>Deletes the znodes that are not kept.</summary>
+    /// <summary>Deletes znodes, sparing one in every <c>KeptEach</c>.</summary>
     Thin,
-    /// <summary>Sets the data of the znodes that are not kept.</summary>
+    /// <summary>Overwrites the data of znodes with a value of the phase's size, skipping one in every <c>KeptEach</c>.</summary>
     Resize,
-    /// <summary>Sets watches on two connections, and closes the connection that has the watches that are not kept.</summary>
+    /// <summary>
+    /// Sets one in every <c>KeptEach</c> watches on a long-lived connection and the rest on a second connection, which it then closes.
+    /// </summary>
     Watches,
-    /// <summary>Sets watches on the same paths for many connections, and closes those that are not kept.</summary>
+    /// <summary>Watches the same paths from many connections, and then closes all but one in every <c>KeptEach</c> connections.</summary>
     SharedWatches,
     /// <summary>Sends requests on many connections, and reads no reply.</summary>
     UnreadRequests,
-    /// <summary>Lets one commit release syncs on many connections, whose paths are not UTF-8.</summary>
+    /// <summary>
+    /// Queues sync requests with invalid UTF-8 paths behind a write on many connections, and then commits the writes together.
+    /// </summary>
     SyncBurst,
-    /// <summary>Lets one commit release reads of the last znode and of the root's children on many connections.</summary>
+    /// <summary>Queues getData and getChildren requests behind a write on many connections, and then commits the writes together.</summary>
     ReadBurst,
-    /// <summary>Lets one commit notify many connections of changes to many znodes.</summary>
+    /// <summary>Commits writes to many znodes together, while many connections watch the whole tree.</summary>
     EventBurst,
     /// <summary>Sends reads with long paths on many connections, in one batch.</summary>
     LongReads,
@@ -43,10 +49,13 @@ internal enum PhaseKind
     Restart,
 }
 
-/// <summary>A phase whose names or values are <c>Bytes</c> long. One item in every <c>KeptEach</c> is kept.</summary>
+/// <summary>
+/// One phase of a memory test. <c>Bytes</c> is the length of the znode names or data that it uses. A phase that removes or resizes items
+/// spares one in every <c>KeptEach</c>.
+/// </summary>
 internal readonly record struct Phase(PhaseKind Kind, int Bytes = 0, int KeptEach = int.MaxValue)
 {
-    /// <summary>Numbers just above the sizes of blocks, where rounding wastes the most.</summary>
+    /// <summary>Generates numbers just above the allocator's block sizes, where rounding up wastes the most memory.</summary>
     private static readonly Gen<int> AnyMagnitude =
         Gen.Select(Gen.Int[0, 15], Gen.Int[0, 8], (top, eighths) => ((8 + eighths) << top) / 8 + 1);
 
@@ -57,8 +66,8 @@ internal readonly record struct Phase(PhaseKind Kind, int Bytes = 0, int KeptEac
 }
 
 /// <summary>
-/// Phases of requests on a real server with the default limits of a small process. After each, the memory that the server holds must be
-/// within what these limits allow (kernel/docs/design/limits.md#memory).
+/// A test harness that runs a sequence of workload phases on a real server, with the default limits for 64 MiB of memory. After each phase,
+/// it asserts that the server retains no more memory than those limits allow (kernel/docs/design/limits.md#memory).
 /// </summary>
 internal sealed class MemoryHistory
 {
@@ -69,19 +78,27 @@ internal sealed class MemoryHistory
     /// </summary>
     private const int EffectBytes = (4 << 20) + 8 * Frame;
 
-    /// <summary>The pace of a snapshot without writes (kernel/docs/design/snapshots.md#moving-cursor).</summary>
+    /// <summary>
+    /// How many znode slots a snapshot scans per second on an idle server (kernel/docs/design/snapshots.md#moving-cursor).
+    /// </summary>
     private const double SnapshotSlotsPerSecond = 128_000;
 
     private static readonly Limits Limits = MemoryBudgets.Apply(new() { FrameBytes = Frame }, available: 64 << 20);
 
-    /// <summary>The largest snapshot write: the in-flight and overflow limits, one record beyond each limit, and a chunk.</summary>
+    /// <summary>
+    /// An upper bound on the size of one snapshot write: the in-flight limit plus the cursor's overflow limit, each of which one record may
+    /// exceed, plus one chunk.
+    /// </summary>
     private static readonly long SnapshotBytes = Limits.SnapshotBytesInFlight + TreeCursor.OverflowBytes + 3 * Frame;
 
-    /// <summary>The bound of the memory that the server does not count. Buffers that grow by doubling count twice.</summary>
+    /// <summary>
+    /// An upper bound on the buffers that are not included in the server's own memory accounting. A buffer that grows by doubling is
+    /// counted at twice its content.
+    /// </summary>
     private static readonly long Buffers = 2 * SnapshotBytes
-        + 4 * Limits.LogRingBytes       // the recent log, its headers, and the records for the journal
+        + 4 * Limits.LogRingBytes       // the in-memory log, its entry headers, and the journal's write buffers
         + 2 * FileScan.ReadBytes        // the read buffer for recovery
-        + 2 * 40 * Limits.EphemeralsPerSession   // the changes and the freed blobs of one entry
+        + 2 * 40 * Limits.EphemeralsPerSession   // the lists of changes and freed blobs when a session's ephemerals are deleted
         + (1 << 20);                    // the undo log, and all small tables
 
     private readonly SoloWorld _world = SoloWorld.Serving(new() { SnapshotsKept = 1, SegmentBytes = 64 << 10 }, Limits);
@@ -95,16 +112,16 @@ internal sealed class MemoryHistory
         _world.DiskRequested = request => _largestWrite = Math.Max(_largestWrite, request.Bytes.Length);
     }
 
-    /// <summary>The largest memory of the tree so far, as a share of its bound.</summary>
+    /// <summary>The peak memory usage of the znode tree, as a fraction of its allowed maximum.</summary>
     public double TreeShare { get; private set; }
 
-    /// <summary>The largest memory of watches and requests so far, as a share of its bound.</summary>
+    /// <summary>The peak memory usage of watches and requests, as a fraction of its allowed maximum.</summary>
     public double ClientShare { get; private set; }
 
-    /// <summary>The largest memory that the server did not count so far, as a share of its bound.</summary>
+    /// <summary>The peak memory usage outside the server's own accounting, as a fraction of its allowed maximum.</summary>
     public double BufferShare { get; private set; }
 
-    /// <summary>The peak size of the buffered effects so far, as a share of its bound.</summary>
+    /// <summary>The peak size of the server's effects buffer, as a fraction of its allowed maximum.</summary>
     public double EffectShare => (double)_world.LargestEffects / EffectBytes;
 
     public static long TreeBound(Limits limits) => (limits.StateBytes + limits.FrameBytes) * 7 / 5 + (4 << 20);
@@ -124,7 +141,7 @@ internal sealed class MemoryHistory
 
     private void Measure()
     {
-        // The size of all objects that can be reached from the server does not depend on the server's own count.
+        // Measure the server's object graph by reflection, so that the check does not rely on the server's own memory accounting.
         var reachable = ReachableBytes();
         var (counted, tree) = (_world.Server.RetainedBytes, _world.Server.Machine.Tree.RetainedBytes);
         TreeShare = Math.Max(TreeShare, (double)tree / TreeBound(Limits));
@@ -264,7 +281,10 @@ internal sealed class MemoryHistory
         clients.ForEach(_world.Close);
     }
 
-    /// <summary>Lets the requests of each client wait behind a write, and commits all these writes together.</summary>
+    /// <summary>
+    /// Queues the given requests behind a pending write on many connections. Then commits the writes together, so that all replies become
+    /// due simultaneously.
+    /// </summary>
     private void ReleaseAtOnce(Func<WorldClient, WorldClient> requests)
     {
         var clients = ConnectCrowd();
@@ -336,7 +356,8 @@ internal sealed class MemoryHistory
 
     private WorldClient Connect()
     {
-        var client = _world.Open().Handshake(0, new byte[16], timeout: 40_000).SendAll();   // a full server may refuse it
+        // Do not assert that the session is granted, because a server at its memory limit may reject it.
+        var client = _world.Open().Handshake(0, new byte[16], timeout: 40_000).SendAll();
         client.IgnoresReplies = true;
         return client;
     }

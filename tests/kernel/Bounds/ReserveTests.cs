@@ -4,7 +4,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>A program that fills the tree leaves room for the elections of others (kernel/docs/design/limits.md#the-reserve).</summary>
+/// <summary>
+/// Tests that when one client fills the tree, reserved capacity still lets other clients create the ephemeral znodes that leader elections
+/// need (kernel/docs/design/limits.md#the-reserve).
+/// </summary>
 public class ReserveTests
 {
     private const int Persistent = 0, Ephemeral = 1, Container = 4;

@@ -6,13 +6,19 @@ using Quorate.Tests.StateMachine;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>The memory that a server holds, with free blocks and copies, within its limits (kernel/docs/design/limits.md#memory).</summary>
+/// <summary>
+/// Tests that the memory a server retains, including free blocks and temporary copies, stays within its configured limits
+/// (kernel/docs/design/limits.md#memory).
+/// </summary>
 [Slow]
 public class RetainedMemoryTests(ITestOutputHelper output)
 {
     private static readonly int[] ShrinkingSizes = [8200, 4100, 2049, 1025, 513, 257, 129];
 
-    /// <summary>Prints the worst five histories for each kind of memory. <c>QUORATE_HISTORIES</c> sets how many are tried.</summary>
+    /// <summary>
+    /// Runs random workloads, and prints the five with the highest usage in each memory category. <c>QUORATE_HISTORIES</c> sets the number
+    /// of workloads.
+    /// </summary>
     [Fact]
     public void No_history_holds_more_memory_than_the_limits_allow()
     {
@@ -37,7 +43,10 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     internal void A_few_surviving_znodes_of_each_size_do_not_pin_the_memory_of_deleted_ones(PhaseKind kind) =>
         new MemoryHistory().Run([.. ShrinkingSizes.SelectMany(size => new Phase[] { new(kind, size), new(PhaseKind.Thin, KeptEach: 14) })]);
 
-    /// <summary>Each kind fills the whole budget, and leaves a few znodes in every chunk of its tables.</summary>
+    /// <summary>
+    /// Each workload fills the tree's memory budget. All but one in 500 znodes are then deleted, which leaves survivors scattered across
+    /// the chunks of the tree's tables.
+    /// </summary>
     [Fact]
     public void Table_memory_of_deleted_znodes_is_reused_for_data()
     {
@@ -47,7 +56,9 @@ public class RetainedMemoryTests(ITestOutputHelper output)
         output.WriteLine($"tree: {history.TreeShare:F2}");
     }
 
-    /// <summary>With 513 entries, the tables of an index have just doubled.</summary>
+    /// <summary>
+    /// Uses ACLs of just over 512 entries, where the tables of an ACL's lookup index have just doubled and waste the most memory.
+    /// </summary>
     [Fact]
     public void The_indexes_of_long_ACLs_stay_within_the_budget() =>
         output.WriteLine($"tree: {new MemoryHistory().Run(new Phase(PhaseKind.Acls, 512 * 16)).TreeShare:F2}");
@@ -134,7 +145,7 @@ public class RetainedMemoryTests(ITestOutputHelper output)
         modest.Expect("exists v0");
     }
 
-    /// <summary>The rows of the table in checklist.md, for znodes with 100 bytes of data and a path of 30.</summary>
+    /// <summary>Checks the memory sizing table in checklist.md, which assumes znodes with 100 bytes of data and a 30-byte path.</summary>
     [Theory]
     [InlineData(256, 220_000), InlineData(512, 500_000), InlineData(1024, 1_000_000), InlineData(4096, 4_400_000)]
     public void Each_container_memory_limit_fits_the_documented_number_of_znodes(long mebibytes, int znodes)

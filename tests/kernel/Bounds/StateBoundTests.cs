@@ -5,7 +5,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Bounds;
 
 /// <summary>
-/// The limits of the replicated state. At each limit, a write gets the error that the protocol defines, and deletions free space again.
+/// Tests the size limits of the replicated state. At each limit, a write fails with a standard ZooKeeper error, and deletions free up
+/// space.
 /// </summary>
 public class StateBoundTests
 {
@@ -136,7 +137,9 @@ public class StateBoundTests
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/c", users: 14)).SendAll().Expect("setACL");
     }
 
-    /// <summary>A multi whose operations all need the same long ACL once stopped all members for half a minute.</summary>
+    /// <summary>
+    /// Regression test: rechecking the same long ACL for every operation of a multi used to stall all members for half a minute.
+    /// </summary>
     [Fact]
     public void A_multi_checks_a_long_ACL_only_once()
     {
@@ -168,7 +171,8 @@ public class StateBoundTests
 
         var before = world.Server.Machine.Access.EntriesRead;
         writer.Multi([.. Enumerable.Repeat(MultiOperations.Set(paths[0], ""), 2000)]).SendAll().Expect("multi");
-        Assert.InRange(world.Server.Machine.Access.EntriesRead - before, 1, 100);   // once for each client
+        // The ACL is checked once per client, not once per notification.
+        Assert.InRange(world.Server.Machine.Access.EntriesRead - before, 1, 100);
         Assert.All(watchers, static watcher => Assert.Equal(2000, watcher.Take().Length));
 
         before = world.Server.Machine.Access.EntriesRead;
@@ -178,7 +182,8 @@ public class StateBoundTests
     }
 
     /// <summary>
-    /// The watchers share these events, so it is the work limit that stops the fan-out. Each notification counts as one item.
+    /// The watchers share the same encoded notifications, so the fan-out is stopped by the work limit, <c>WatchTrigger.WorkMax</c>. Each
+    /// notification is charged <c>WorkMeter.ItemBytes</c> against that limit.
     /// </summary>
     [Fact]
     public void A_transaction_causes_a_bounded_number_of_notifications()
@@ -192,11 +197,11 @@ public class StateBoundTests
             watcher.IgnoresReplies = true;
         writer.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), Sets)]).SendAll().Expect("multi");
         Assert.InRange(watchers.Count(static watcher => watcher.IsClosedByServer), 1, Watchers);
-        Assert.Equal(Watchers + 1, world.Server.SessionCount);   // they resume their sessions
+        Assert.Equal(Watchers + 1, world.Server.SessionCount);   // the disconnected watchers keep their sessions
     }
 
     /// <summary>
-    /// A client that watches all changes of a transaction gets all notifications in one reply, so the effects need little memory.
+    /// A watcher gets all notifications of a transaction in a single reply effect, which keeps the server's effects buffer small.
     /// </summary>
     [Fact]
     public void Notifications_of_one_transaction_are_one_reply_for_each_watcher()

@@ -6,7 +6,10 @@ using static Quorate.Simulation.Costs.Dimension;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>Requests stay within their budget of work (kernel/docs/design/limits.md#work). Each named case once exceeded it.</summary>
+/// <summary>
+/// Tests that the work of a request, measured in bytes touched, stays within its budget (kernel/docs/design/limits.md#work). Each named
+/// case is a regression test for a request that used to exceed the budget.
+/// </summary>
 public class WorkTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };

@@ -4,7 +4,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>The client's limits, and its allocations per request.</summary>
+/// <summary>Tests that the client enforces its resource limits, and allocates no memory per request.</summary>
 public class BoundTests
 {
     [Fact]
@@ -34,7 +34,8 @@ public class BoundTests
     public void Unsent_bytes_are_limited_and_sent_ones_do_not_count()
     {
         var client = new ScriptedClient(new() { WaitingBytesMax = 15 });
-        client.Tick().Ask(1, OpCode.GetData).Ask(2, OpCode.GetData).TakeEffects();   // seven bytes each
+        // each request is seven bytes, so a third exceeds the limit
+        client.Tick().Ask(1, OpCode.GetData).Ask(2, OpCode.GetData).TakeEffects();
         client.Ask(3, OpCode.GetData);
         Assert.Equal(["done 3: GetData NotExecuted ThrottledOp"], client.TakeEffects());
         client.Grant().Ask(4, OpCode.Create).TakeEffects();
@@ -139,6 +140,7 @@ public class BoundTests
         }
         Rounds();
         Assert.Equal(0, Allocated.By(Rounds));
-        Assert.Equal(rounds * (watch ? Depth + 2 : Depth + 1), counted);   // one combined send, the completions, the event
+        // Each round produces one combined send, one completion per request, and a watch event if a watch was set.
+        Assert.Equal(rounds * (watch ? Depth + 2 : Depth + 1), counted);
     }
 }

@@ -14,7 +14,7 @@ internal static class ClientEffectText
                 yield return line;
     }
 
-    /// <summary>Splits sent bytes into frames without their lengths.</summary>
+    /// <summary>Splits the given bytes into frames, and strips their length prefixes.</summary>
     public static IEnumerable<byte[]> Frames(byte[] bytes)
     {
         for (var at = 0; at < bytes.Length;)

@@ -4,10 +4,13 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Pings, silent servers, and lease expiry. The session timeout is 9 s, and the assumed clock drift is 0.1 %.</summary>
+/// <summary>
+/// Tests when the client pings, when it abandons a silent server, and how it computes the fence: the deadline after which it must not rely
+/// on its session. The session timeout is 9 s, and the assumed clock drift is 0.1 %.
+/// </summary>
 public class HeartbeatTests
 {
-    /// <summary>9 s × (1 − 0.001)/(1 + 0.001), rounded down to whole ticks.</summary>
+    /// <summary>The session timeout adjusted for clock drift: 9 s × (1 − 0.001)/(1 + 0.001), rounded down to whole ticks.</summary>
     private const long Fence = 89_820_179;
 
     [Fact]
@@ -191,7 +194,8 @@ public class HeartbeatTests
         var client = ScriptedClient.AtZooKeeper().Tick();
         var attached = client.Now;
         client.Grant().TakeEffects();
-        Assert.Equal(attached.Ticks + Fence, client.Client.FenceAt.Ticks);   // opening a session takes a majority
+        // Session creation is committed by a majority, so its reply starts the lease even against ZooKeeper.
+        Assert.Equal(attached.Ticks + Fence, client.Client.FenceAt.Ticks);
         client.Advance(2.25);
         Assert.Equal(1, Probes(client));
         client.Sleep(0.1).Reply(1, 5, ErrorCode.NoNode);
@@ -201,7 +205,8 @@ public class HeartbeatTests
         Assert.Equal(2, Probes(client));
         client.Reply(2, 6, ErrorCode.NoNode);
         Assert.Equal(first.Ticks + Fence, client.Client.FenceAt.Ticks);
-        Assert.All(client.TakeEffects(), static said => Assert.StartsWith("send", said));   // the callers are not notified
+        // Probe writes are internal, so their completions are not reported to the application.
+        Assert.All(client.TakeEffects(), static said => Assert.StartsWith("send", said));
     }
 
     [Fact]
@@ -226,7 +231,8 @@ public class HeartbeatTests
         var client = ScriptedClient.AtZooKeeper().Attached();
         var fence = client.Client.FenceAt;
         client.Sleep(1).Ask(1, OpCode.Create).Reply(1, 5);
-        Assert.Equal(fence, client.Client.FenceAt);   // the write only confirms the attach, where the lease already starts
+        // The first write only confirms the connect request. The lease already runs from that request, so it is not extended.
+        Assert.Equal(fence, client.Client.FenceAt);
         client.Sleep(2).Ask(2, OpCode.Create).Reply(2, 6).Sleep(2.25).Ask(3, OpCode.Create).Reply(3, 7);
         Assert.True(client.Client.FenceAt > fence);
         client.Advance(2.2);

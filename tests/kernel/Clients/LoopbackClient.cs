@@ -6,7 +6,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>A client with a real server in the same process, in virtual time. A request is answered before the call returns.</summary>
+/// <summary>
+/// A test harness that connects a client to a real in-process server, in virtual time. While it is connected, each request is answered
+/// before the call returns.
+/// </summary>
 internal sealed class LoopbackClient : IDisposable
 {
     private readonly ClientEffects _effects = new();
@@ -30,10 +33,10 @@ internal sealed class LoopbackClient : IDisposable
 
     public Instant Now => _time.Now.Instant;
 
-    /// <summary>The client's notifications, except completions.</summary>
+    /// <summary>The watch events and session state changes that the client has reported, as text.</summary>
     public List<string> Notifications { get; } = [];
 
-    /// <summary>Whether the server rejects new connections.</summary>
+    /// <summary>Whether the server is unreachable for new connections. Connection attempts hang instead of being rejected.</summary>
     public bool IsCutOff { get; set; }
 
     public static (MemoryEnsemble Ensemble, ManualTime Time) Start()
@@ -44,7 +47,7 @@ internal sealed class LoopbackClient : IDisposable
 
     public Reply Ask(OpCode op, Action<JuteWriter> record) => _replies[Begin(op, record)];
 
-    /// <summary>Sends a request without waiting for the reply. Returns the number for <see cref="Find"/>.</summary>
+    /// <summary>Submits a request without waiting for the reply. Returns a ticket to pass to <see cref="Find"/> to get the reply.</summary>
     public ulong Begin(OpCode op, Action<JuteWriter> record)
     {
         var bytes = ClientEffectText.Record(record);
@@ -67,7 +70,9 @@ internal sealed class LoopbackClient : IDisposable
 
     public Reply Path(OpCode op, string path) => Ask(op, w => RequestRecord.Path(w, Bytes(path)));
 
-    /// <summary>Breaks the connection without notifying the server.</summary>
+    /// <summary>
+    /// Closes the connection without sending closeSession. Both sides see the disconnect, and the session stays alive until it times out.
+    /// </summary>
     public void Break()
     {
         _connection?.Close();

@@ -3,7 +3,8 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Clients;
 
 /// <summary>
-/// Servers that close a client's connections, either temporarily, or permanently because they lost data that it has seen.
+/// Tests how the client handles servers that close its connections during the handshake, either temporarily, or permanently because they
+/// have lost transactions that the client has seen.
 /// </summary>
 public class LostHistoryTests
 {
@@ -23,7 +24,10 @@ public class LostHistoryTests
     private static bool HasSent(ScriptedClient client, string request) =>
         client.TakeEffects().Any(said => said.Contains(request, StringComparison.Ordinal));
 
-    /// <summary>Closes each connection in its handshake, until the client asks without its zxid. Returns how long that took.</summary>
+    /// <summary>
+    /// Closes each new connection during its handshake, until the client probes with a connect request whose last seen zxid is 0. Returns
+    /// how long that took.
+    /// </summary>
     private static TimeSpan CloseUntilAskedWithoutZxid(ScriptedClient client)
     {
         var begun = client.Now;

@@ -3,7 +3,10 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>When a witness may conclude that a process has exited, tested against a model of Linux process information.</summary>
+/// <summary>
+/// Tests when a witness, which closes the sessions of dead clients on its machine, may conclude that a process has exited. The tests use a
+/// model of Linux process information.
+/// </summary>
 public sealed class ProofOfDeathTests
 {
     private const long StartTime = 100;
@@ -12,8 +15,8 @@ public sealed class ProofOfDeathTests
         Gen.Int[0, 1], Gen.Int[0, 1], Gen.Int[0, 1], static (boot, pids, time) => new ProcessScope($"{boot}", $"{pids}", $"{time}"));
 
     /// <summary>
-    /// In another boot or pid namespace, a live process's pid may be unused or belong to another process. In its own, the start time may be
-    /// hidden, or shifted by a time namespace.
+    /// Seen from another boot or pid namespace, a live process's pid may appear unused or belong to another process. Even in the same pid
+    /// namespace, its start time may be hidden, or shifted by a time namespace.
     /// </summary>
     [Fact]
     public void A_witness_never_declares_a_live_process_dead() =>

@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>The client with the real server: all kinds of requests, and what survives a lost connection.</summary>
+/// <summary>Tests the client against a real in-memory server: the request types, and the state that survives a reconnect.</summary>
 [Slow]
 public sealed class RealServerTests : IDisposable
 {
@@ -272,7 +272,10 @@ public sealed class RealServerTests : IDisposable
         Assert.Equal(SessionState.Expired, _owner.Client.State);
     }
 
-    /// <summary>Rapid restarts push the term beyond the initial term that the wiped server derives from the clock.</summary>
+    /// <summary>
+    /// A wiped server derives its initial term from the clock. The test first restarts the server 100 times, so that the client has seen a
+    /// higher term than that.
+    /// </summary>
     [Fact]
     public void The_session_ends_if_a_wiped_server_is_in_an_earlier_term_than_the_client_has_seen()
     {

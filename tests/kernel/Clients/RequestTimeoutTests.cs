@@ -4,7 +4,7 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Requests that time out, after 30 s unless a test says otherwise.</summary>
+/// <summary>Tests client-side request timeouts. The timeout is 30 s unless a test overrides it.</summary>
 public class RequestTimeoutTests
 {
     [Fact]
@@ -50,10 +50,13 @@ public class RequestTimeoutTests
         var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.Auth).Advance(20).Call(2, OpCode.Create);
         Assert.Equal(2, Done(client.Advance(10)).Length);
         client.Frames.Clear();
-        Assert.Single(client.Reconnect().Frames);   // the handshake
+        Assert.Single(client.Reconnect().Frames);   // only the connect request is sent
     }
 
-    /// <summary>The client gets no ticks during the last pause, which falls between the connect request and its reply.</summary>
+    /// <summary>
+    /// During <c>lastPause</c>, between the connect request and its reply, the client gets no timer ticks. It must still notice expired
+    /// writes before it sends them.
+    /// </summary>
     [Fact]
     public void A_write_is_sent_unless_it_or_one_before_it_timed_out_while_it_waited() =>
         Gen.Select(Gen.Int[1, 20].Array[1, 12], Gen.Int[0, 40]).Sample(static (pauses, lastPause) =>

@@ -5,7 +5,9 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>A client whose server is the test, which determines all frames and times.</summary>
+/// <summary>
+/// A test harness for the client, in which the test plays the server: it supplies every incoming frame and controls the clock.
+/// </summary>
 internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, int version = ProtocolVersion.ConfirmedPongs)
 {
     public const int SessionNumber = 0x51;
@@ -15,7 +17,7 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
 
     public ScriptedClient() : this(new()) { }
 
-    /// <summary>Creates a client of ZooKeeper servers that uses leases.</summary>
+    /// <summary>Creates a client that has leases enabled and whose server behaves like ZooKeeper, which does not confirm pongs.</summary>
     public static ScriptedClient AtZooKeeper()
     {
         var scripted = new ScriptedClient(new(), version: ProtocolVersion.ZooKeeper);
@@ -26,15 +28,15 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
 
     public Instant Now { get; private set; } = new(1000 * TimeSpan.TicksPerSecond);
 
-    /// <summary>The number of the newest requested connection.</summary>
+    /// <summary>The id of the client's most recent connection attempt.</summary>
     public ulong Link { get; private set; }
 
     public int Server { get; private set; }
 
-    /// <summary>Sent frames without their lengths.</summary>
+    /// <summary>The frames that the client has sent, without their length prefixes.</summary>
     public List<byte[]> Frames { get; } = [];
 
-    /// <summary>Returns the effects since the last call.</summary>
+    /// <summary>Returns text descriptions of the effects that the client has produced since the previous call.</summary>
     public IReadOnlyList<string> TakeEffects()
     {
         string[] said = [.. _effectTexts];
@@ -44,7 +46,7 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
 
     public ScriptedClient Tick() => Step(new() { Now = Now, Kind = ClientInputKind.Tick });
 
-    /// <summary>Advances the time, with a tick at each deadline.</summary>
+    /// <summary>Advances the clock by the given span, and delivers a tick at each of the client's deadlines along the way.</summary>
     public ScriptedClient Advance(TimeSpan span)
     {
         var end = Now + span;
@@ -80,14 +82,17 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
 
     public ScriptedClient Refuse() => Opened().Frame(w => ConnectResponse.WriteRefused(w, withReadOnly: true));
 
-    /// <summary>Returns a client with an open session and discards the effects so far.</summary>
+    /// <summary>Connects this client, grants it a session, and discards the effects recorded so far.</summary>
     public ScriptedClient Attached(int timeout = 9000)
     {
         Tick().Grant(timeout).TakeEffects();
         return this;
     }
 
-    /// <summary>Breaks the connection, opens the next one, and discards the effects so far.</summary>
+    /// <summary>
+    /// Closes the connection, waits out the reconnect backoff and discards the recorded effects. Then resumes the session on a new
+    /// connection.
+    /// </summary>
     public ScriptedClient Reconnect(int timeout = 9000)
     {
         Closed().Advance(ServerList.BackoffMax).TakeEffects();
@@ -99,7 +104,7 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
     public ScriptedClient Ask(ulong ticket, OpCode op, byte[] record) =>
         Step(new() { Now = Now, Kind = ClientInputKind.Request, Subject = ticket, Op = op, Bytes = record });
 
-    /// <summary>Makes a request that can time out.</summary>
+    /// <summary>Submits a request that is subject to the request timeout, unlike those submitted with <c>Ask</c>.</summary>
     public ScriptedClient Call(ulong ticket, OpCode op, string path = "/a", double secondsAgo = 0) => Step(new()
     {
         Now = Now,

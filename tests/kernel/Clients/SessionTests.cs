@@ -3,7 +3,7 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Opening a session, losing the connection, and the ways in which a session ends.</summary>
+/// <summary>Tests how the client opens a session, recovers from connection loss, and handles session close and expiry.</summary>
 public class SessionTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Setting watches, their events, and how they survive a lost connection.</summary>
+/// <summary>Tests how the client registers watches, dispatches their events, and restores them after a reconnect.</summary>
 public class WatchTests
 {
     [Theory]
@@ -170,7 +170,8 @@ public class WatchTests
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData, "/a", watch: true).Ask(2, OpCode.GetData, "/b", watch: true).Reply(1, 5).Reply(2, 5);
-        client.Event(WatchEvent.NodeDataChanged, "/a", 6).Reconnect();   // a multi changed both; the connection broke between the events
+        // A multi changed both /a and /b, but the connection breaks before the event for /b arrives.
+        client.Event(WatchEvent.NodeDataChanged, "/a", 6).Reconnect();
         Assert.Equal(
             [
                 "send 2: session 0x51 zxid 0x6 timeout 10000 password 7", "Connected",
@@ -187,7 +188,8 @@ public class WatchTests
             .Reply(1, 5).Reply(2, 5);
         client.Reconnect();
         Assert.Equal(2, client.TakeEffects().Count(line => line.Contains("rearm since 0x5", StringComparison.Ordinal)));
-        // The server answers the first frame, and a pong overtakes the second. Then the connection breaks.
+        // The server answers the first setWatches, and a pong with a newer zxid arrives while the second is unanswered. Then the connection
+        // breaks.
         client.Reply(-8, 9).Advance(3).Pong(10).Reconnect();
         Assert.Equal(2, client.TakeEffects().Count(line => line.Contains("rearm since 0x5", StringComparison.Ordinal)));
         client.Reply(-8, 11).Reply(-8, 11).Reconnect();

@@ -2,7 +2,7 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Tests.Clients;
 
-/// <summary>Requests whose callers have canceled them.</summary>
+/// <summary>Tests how the client handles a request that its caller cancels before or after it is sent.</summary>
 public class WithdrawalTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public class WithdrawalTests
         client.Ask(1, OpCode.Create).Ask(2, OpCode.GetData).TakeEffects();
         Withdraw(client, 1);
         Assert.Equal(["done 1: Create Unknown OperationTimeout"], client.TakeEffects());
-        client.Ask(1, OpCode.Create).TakeEffects();   // the caller reuses the number
+        client.Ask(1, OpCode.Create).TakeEffects();   // reuse the canceled request's ticket
         client.Reply(1, 5);
         Assert.Empty(client.TakeEffects());
         client.Reply(2, 5).Reply(3, 6);

@@ -3,7 +3,9 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Catch-up of followers that need entries the leader no longer has in memory, and behavior when a log buffer is full.</summary>
+/// <summary>
+/// Tests how followers catch up on entries that the leader no longer has in memory, and what happens when the in-memory log is full.
+/// </summary>
 public class CatchUpTests
 {
     private static readonly Limits Small = new()
@@ -37,11 +39,12 @@ public class CatchUpTests
         Assert.True(leader.Propose("last"));
         var late = world.Frames.First(static flight => PeerCodec.KindOf(flight.Frame) == PeerKind.Append) with { To = new(3) };
         leader.JournalReads.Clear();
-        world.Deliver(late);    // the leader probes again, from the journal
+        world.Deliver(late);    // Member 3 rejects this append, so the leader probes it again with entries from the journal.
         world.Settle();
         leader.SendFromJournal(bound: 40);
         world.DeliverOnce();
-        world.Frames.Clear();   // the answer is lost; all later answers repeat the rejection
+        // Drop member 3's acknowledgement. It then rejects the late append again, and all its later responses repeat that rejection.
+        world.Frames.Clear();
         world.Deliver(late);
         for (var beats = 0; beats < 20; beats++)
         {
@@ -99,7 +102,8 @@ public class CatchUpTests
     {
         var world = new RaftWorld(3, limits: Small);
         var leader = world.Elect(1);
-        world[3].IsDiskSlow = true;          // it applies entries, but keeps them in memory: they are not on its disk yet
+        // Member 3 cannot evict unflushed entries from memory, so stalling its disk fills its log buffer.
+        world[3].IsDiskSlow = true;
         for (var i = 0; i < 400; i++)
         {
             Assert.True(leader.Propose($"{i}"));
@@ -173,11 +177,11 @@ public class CatchUpTests
         leader.Step(() => leader.Raft.EndTerm(leader.Now));
         world.Settle();
         Assert.NotEqual(leader, world.Leader);
-        // No other member can lead, but the term still ends, because its zxids are used up.
+        // The term must end even if the leadership transfer fails, because EndTerm is called when the term runs out of zxids.
         leader = world.Elect();
         term = leader.Raft.Term;
         leader.Step(() => leader.Raft.EndTerm(leader.Now));
-        world.Frames.Clear();   // the message to the successor is lost
+        world.Frames.Clear();   // drop the leadership transfer message
         world.Run(world.ElectionTimeout + world.Settings.HeartbeatInterval);
         Assert.True(world.Leader.Raft.Term > term);
         Assert.True(world.Leader.Raft.IsEstablishedLeader);

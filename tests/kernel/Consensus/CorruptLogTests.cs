@@ -4,7 +4,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Members that lost acknowledged entries, whose logs contradict each other, or that have another identity.</summary>
+/// <summary>
+/// Tests how Raft handles members that lost acknowledged entries to corruption, whose logs have diverged, or that have the wrong disk id or
+/// cluster id.
+/// </summary>
 public class CorruptLogTests
 {
     [Fact]
@@ -13,7 +16,8 @@ public class CorruptLogTests
         var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world.Stop(1);
         world.Start(3, disk, repairTarget: new(mark, IsUnknown: false));
-        // Member 2 has all entries and is elected. A member without the entries would not be, because member 3 refuses it.
+        // Member 3 denies its vote to a candidate that lacks the entries which member 3 lost. Member 2 really has all of them, so it is
+        // elected.
         Assert.False(Grants(world, voter: 3, candidate: 2, new(1), new(1)));
         Assert.Equal(2, world.Elect().Id.Value);
         Assert.Contains("c", world[2].Applied);
@@ -22,7 +26,10 @@ public class CorruptLogTests
         Assert.Contains("c", world[3].Applied);
     }
 
-    /// <summary>Entries of a new term can be flushed before the superblock records that term, and be corrupted afterwards.</summary>
+    /// <summary>
+    /// Entries of a new term can be flushed before the superblock records that term. If they are then corrupted, the member must recover
+    /// the term from its repair target (the last entry it may have acknowledged).
+    /// </summary>
     [Fact]
     public void A_corrupt_member_starts_in_the_term_of_the_entries_that_it_lost()
     {
@@ -80,7 +87,7 @@ public class CorruptLogTests
         world.ExpectAgreement();
     }
 
-    /// <summary>Otherwise a member whose log buffer is full would fetch the same frame on every round trip.</summary>
+    /// <summary>An immediate retry would make a member whose log buffer is full fetch the same repair entries in a tight loop.</summary>
     [Fact]
     public void A_repair_reply_that_restores_no_entry_triggers_no_immediate_retry()
     {
@@ -153,12 +160,13 @@ public class CorruptLogTests
         Assert.True(world[1].Propose("d"));
         world.Run(world.Settings.HeartbeatInterval);
         Assert.Contains("d", world[3].LogText(), StringComparison.Ordinal);
-        Assert.DoesNotContain("d", world[1].Applied);   // members 1 and 3 have it, but 3 does not count
+        // Members 1 and 3 have entry "d", but member 3 does not count toward the commit quorum.
+        Assert.DoesNotContain("d", world[1].Applied);
         world.Run(world.ElectionTimeout);
         Assert.Equal(Role.Follower, world[1].Raft.Role);
         world.Stop(2);
         world.Run(world.ElectionTimeout * 4);
-        Assert.False(world.HasLeader);                  // nor does 3 vote
+        Assert.False(world.HasLeader);                  // member 3 does not vote, so member 1 cannot win an election
         Assert.False(world[3].Raft.IsIntact);
     }
 
@@ -353,7 +361,8 @@ public class CorruptLogTests
             state.Digest != new Digest(world.CommittedEntries[(int)state.Applied.Value].Chain);
         Assert.Contains(leader.PeerStates, state => state.Peer.Value == 3 && Differs(state));
         Assert.DoesNotContain(leader.PeerStates, state => state.Peer.Value == 2 && Differs(state));
-        Assert.InRange(leader.PeerStates.Count(state => state.Peer.Value == 2), 2, 8);   // a few times
+        // Digests are reported periodically, not for each of the 70 entries.
+        Assert.InRange(leader.PeerStates.Count(state => state.Peer.Value == 2), 2, 8);
     }
 
     [Fact]
@@ -365,7 +374,7 @@ public class CorruptLogTests
         Falsify(world[3].Saved);
         world.AllowsFalsifiedDisk = true;
         world.Start(3);
-        world.Start(1);   // forgets that member 3 has acknowledged the entry
+        world.Start(1);   // restart the leader, so that it forgets that member 3 acknowledged the entry
         world.StartElection(1);
         world.Run(world.Settings.HeartbeatInterval * 3);
         Assert.Contains("differs from the majority", world[3].Raft.Failure, StringComparison.Ordinal);
@@ -413,7 +422,10 @@ public class CorruptLogTests
         Assert.False(leader.Raft.HasResponded(member with { DiskId = member.DiskId + 100 }, round));
     }
 
-    /// <summary>Creates three members with three committed entries. The disk of one of them has kept only the first entries.</summary>
+    /// <summary>
+    /// Creates a three-member cluster and commits three proposals. Then simulates corruption by truncating the given member's journal to
+    /// <paramref name="keep"/> entries. Also returns the last log position before the truncation.
+    /// </summary>
     private static (RaftWorld World, LogPosition Mark) Corrupt(int member, int keep, out SavedDisk disk)
     {
         var world = new RaftWorld(3);
@@ -428,8 +440,8 @@ public class CorruptLogTests
     }
 
     /// <summary>
-    /// Members 1 and 3 commit entries that member 2 never sees. Then their logs are truncated at different indexes, and all members
-    /// restart.
+    /// Creates a cluster of three voters and an observer, in which members 1 and 3 commit entries that member 2 never sees. Then simulates
+    /// corruption by truncating the logs of 1 and 3 at different indexes, and restarts all members.
     /// </summary>
     private static RaftWorld CorruptVoters(bool observerHasAll, int entries, Limits? limits)
     {

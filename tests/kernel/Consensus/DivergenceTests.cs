@@ -5,7 +5,8 @@ using Quorate.Kernel.Members;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// Which side stops when members have different states after the same entries (kernel/docs/design/consensus.md#contradicting-members).
+/// Tests whether the leader or a follower must halt when their state digests differ after the same log entry
+/// (kernel/docs/design/consensus.md#contradicting-members).
 /// </summary>
 public class DivergenceTests
 {
@@ -26,11 +27,13 @@ public class DivergenceTests
     {
         Compare(3, 64, isSame: true);
         Compare(2, 128, isSame: false);
-        Assert.Equal(DivergedSide.Unknown, Judge(2, voters: 3));   // 3 has not reported a state after entry 64 yet
+        // There is no majority yet, because member 3 has confirmed the leader's digest only up to entry 64.
+        Assert.Equal(DivergedSide.Unknown, Judge(2, voters: 3));
         Compare(3, 128, isSame: true);
         Assert.Equal(DivergedSide.Member, Judge(2, voters: 3));
         Compare(2, 192, isSame: false);
-        Assert.Equal(DivergedSide.Member, Judge(2, voters: 3));    // they differ from entry 128 on
+        // The verdict stands, because it rests on the first mismatch, at entry 128.
+        Assert.Equal(DivergedSide.Member, Judge(2, voters: 3));
     }
 
     [Fact]
@@ -39,7 +42,8 @@ public class DivergenceTests
         Compare(2, 64, isSame: false);
         Compare(4, 64, isSame: true);
         Compare(3, 128, isSame: false);
-        Assert.Equal(DivergedSide.Unknown, Judge(3, voters: 3));   // 2 may have a third state after entry 128
+        // There is no majority yet, because member 2's digest at entry 128 might differ from both the leader's and member 3's.
+        Assert.Equal(DivergedSide.Unknown, Judge(3, voters: 3));
         Compare(2, 128, isSame: false);
         Compare(2, 192, isSame: false);
         Assert.Equal(DivergedSide.Leader, Judge(3, voters: 3));

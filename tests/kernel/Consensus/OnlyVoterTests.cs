@@ -4,7 +4,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// A membership entry that leaves a single voter must never be overwritten: that voter's recovery treats it as committed.
+/// Tests that a membership entry that shrinks the cluster to one voter is never overwritten. This matters because the remaining voter
+/// treats the entry as committed when it restarts.
 /// </summary>
 public class OnlyVoterTests
 {
@@ -14,7 +15,7 @@ public class OnlyVoterTests
     {
         var world = new RaftWorld(3);
         var (first, rival, last) = (world.Elect(1), world[2], world[3]);
-        // The last voter has the joint membership to apply, so it starts no election of its own.
+        // Stall applying on the remaining voter. It does not start an election while the joint membership entry is unapplied.
         last.IsApplySlow = true;
         first.Propose(first.Raft.Membership.EnterJoint(new([RaftWorld.NewMember(3)], [])));
         for (var turns = 0; !last.Raft.IsAlone; turns++)

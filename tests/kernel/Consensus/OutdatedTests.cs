@@ -6,7 +6,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// How a member reacts to a notice that its disk is outdated, because it lacks entries that the member once acknowledged.
+/// Tests the detection of an outdated disk: an older copy that lacks entries which the member once acknowledged. Peers report this to the
+/// member with an <c>OutdatedNotice</c>.
 /// </summary>
 public class OutdatedTests
 {
@@ -30,7 +31,10 @@ public class OutdatedTests
 
     private static SavedDisk Emptied(SavedDisk disk) => new() { Term = disk.Term, Vote = disk.Vote };
 
-    /// <summary>Sends entries after a position to a member, as a leader does.</summary>
+    /// <summary>
+    /// Sends the given member an append, as a leader would, with one entry for each of <paramref name="entryTerms"/> following position
+    /// <paramref name="at"/>. Flushes the entries, and returns the position of the last one.
+    /// </summary>
     private static LogPosition Append(RaftMember member, uint term, LogPosition at, params ReadOnlySpan<uint> entryTerms)
     {
         var effects = new Effects();
@@ -70,7 +74,9 @@ public class OutdatedTests
     [Fact]
     public void The_others_tell_a_member_what_it_had_acknowledged()
     {
-        foreach (var id in (ReadOnlySpan<int>)[1, 2])      // the leader knows it from replies, a follower from heartbeats
+        // Test both directions: the leader learns what a follower has flushed from its responses, and a follower learns what the leader has
+        // flushed from heartbeats.
+        foreach (var id in (ReadOnlySpan<int>)[1, 2])
         {
             var world = Written();
             var outdated = id == 1 ? 2 : 1;
@@ -82,7 +88,10 @@ public class OutdatedTests
         }
     }
 
-    /// <summary>A clean shutdown can lose such entries if members have different <c>FlushBeforeReply</c> settings.</summary>
+    /// <summary>
+    /// If members have different <c>FlushBeforeReply</c> settings, even a clean shutdown can lose entries that were acknowledged before
+    /// being flushed.
+    /// </summary>
     [Fact]
     public void Losing_entries_acknowledged_before_their_flush_does_not_mark_a_disk_outdated()
     {
@@ -144,7 +153,8 @@ public class OutdatedTests
         var (member, at) = (world[3], world[3].Raft.Log.LastPosition);
         world.Isolate(3);
         var taken = Append(member, 10, at, 10, 10, 10);
-        Append(member, 11, at, 9);                          // a faulty leader, so that the log ends with an old term
+        // Act as a faulty leader, and replace the acknowledged entries with one from an older term.
+        Append(member, 11, at, 9);
         Tell(member, Proved(member, taken.Index, taken.Term));
         Assert.Equal(at.Index.Next, member.Raft.Log.Last);
         Assert.Null(member.Raft.Failure);
@@ -210,7 +220,7 @@ public class OutdatedTests
         world[2].Greet(new(1));
         world.DeliverOnce();
         Assert.Contains(world[1].LogLines, note => note.Contains("older copy", StringComparison.Ordinal));
-        world.CutOneWay(1, 2);                            // the notice is lost, but votes arrive
+        world.CutOneWay(1, 2);                            // this drops the OutdatedNotice in flight; the link is then restored
         world.Heal();
         world.Run(world.ElectionTimeout * 5);
         Assert.False(world.HasLeader);

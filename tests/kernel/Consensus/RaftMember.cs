@@ -10,7 +10,7 @@ namespace Quorate.Tests.Consensus;
 /// <summary>An entry on the disk.</summary>
 internal sealed record SavedEntry(LogPosition Position, WallTime Time, byte[] Body);
 
-/// <summary>A disk request: new entries after a position, or term and vote.</summary>
+/// <summary>A pending disk write. It either replaces the log entries after index <c>Keep</c>, or stores the term and vote.</summary>
 internal sealed class DiskWrite
 {
     public LogIndex Keep { get; set; }
@@ -29,7 +29,9 @@ internal sealed class SavedDisk
     /// <summary>The last entry that was known to be committed when the journal was written.</summary>
     public LogIndex Commit { get; set; }
 
-    /// <summary>Returns the position before an entry of the journal.</summary>
+    /// <summary>
+    /// Returns the position of the entry that precedes the given index, falling back to the snapshot's position or the start of the log.
+    /// </summary>
     public LogPosition Before(LogIndex index) =>
         Journal.Find(saved => saved.Position.Index.Next == index)?.Position ?? Snapshot?.Position ?? LogPosition.Start;
 }
@@ -74,17 +76,17 @@ internal sealed class RaftMember : IReplica, ITrace
     /// <summary>Whether disk requests stay pending until the test calls <see cref="FinishDisk"/>.</summary>
     public bool IsDiskSlow { get; set; }
 
-    /// <summary>Whether committed entries wait before they are applied.</summary>
+    /// <summary>Whether applying is stalled. While this is true, committed entries stay unapplied.</summary>
     public bool IsApplySlow { get; set; }
 
-    /// <summary>The entries applied since the start, as text.</summary>
+    /// <summary>The entries applied since this member last started, as text.</summary>
     public List<string> Applied { get; } = [];
 
     public List<(ServerId To, LogIndex From)> JournalReads { get; } = [];
     public List<ServerId> SnapshotsAsked { get; } = [];
     public List<(ServerId Peer, LogIndex Applied, Digest Digest)> PeerStates { get; } = [];
 
-    /// <summary>The first entry in the journal.</summary>
+    /// <summary>The lowest index that the journal claims to hold. Tests raise it to simulate log compaction.</summary>
     public LogIndex JournalFrom { get; set; } = new(1);
 
     /// <summary>Whether the member reports a wrong digest of its state from now on.</summary>
@@ -152,7 +154,9 @@ internal sealed class RaftMember : IReplica, ITrace
         Step(() => Finish(write));
     }
 
-    /// <summary>Sends entries from the journal to a follower that requested them.</summary>
+    /// <summary>
+    /// Completes the oldest pending journal read, so that Raft sends at most <paramref name="bound"/> entries to the peer that needs them.
+    /// </summary>
     public void SendFromJournal(int bound = int.MaxValue)
     {
         var (to, from) = JournalReads[0];
@@ -183,7 +187,10 @@ internal sealed class RaftMember : IReplica, ITrace
     public RaftSnapshot TakeSnapshot() =>
         new(Raft.Log.PositionAt(Raft.Applied), Raft.Log.LastTime, Raft.AppliedMembership);
 
-    /// <summary>Installs a snapshot if it is newer than the log. The action runs while the superblock is written.</summary>
+    /// <summary>
+    /// Offers the given snapshot to Raft, and installs it if Raft accepts. Returns whether it was installed. <paramref name="meanwhile"/>
+    /// runs between the two steps, when a real server would be writing its superblock.
+    /// </summary>
     public bool Install(RaftSnapshot snapshot, Action? meanwhile = null)
     {
         var wanted = false;
@@ -223,7 +230,7 @@ internal sealed class RaftMember : IReplica, ITrace
     {
         foreach (var write in _disk)
             if (write.HardState is null)
-                Cut(write, keep.Index);   // a running flush now covers only the entries that remain
+                Cut(write, keep.Index);   // a write in flight must not report truncated entries as flushed
         if (_journaled > keep.Index)
             _journaled = keep.Index;
         _world.Truncated(Id, keep);
@@ -332,7 +339,7 @@ internal sealed class RaftMember : IReplica, ITrace
         Raft.Log.Seal();
     }
 
-    /// <summary>Returns numbers that identify the pending disk requests.</summary>
+    /// <summary>Returns a fingerprint of the pending writes and the saved disk contents, for comparing states.</summary>
     public IEnumerable<ulong> DiskState()
     {
         foreach (var write in _disk)

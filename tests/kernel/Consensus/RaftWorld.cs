@@ -8,8 +8,8 @@ namespace Quorate.Tests.Consensus;
 internal sealed record FrameInFlight(ServerId From, ServerId To, byte[] Frame);
 
 /// <summary>
-/// Several members, the frames between them, and one clock. Checks three properties at all times: a term has at most one leader, members
-/// commit the same entries, and a new leader has all committed entries (Raft thesis, figure 3.2).
+/// A test harness that runs several Raft members with a simulated network and clock. It continuously checks three safety properties: a term
+/// has at most one leader, members commit the same entries, and a new leader has all committed entries (Raft thesis, figure 3.2).
 /// </summary>
 internal sealed class RaftWorld
 {
@@ -57,7 +57,10 @@ internal sealed class RaftWorld
     /// <summary>Whether the test has tampered with a disk. This turns off the safety checks on new leaders.</summary>
     public bool AllowsFalsifiedDisk { get; set; }
 
-    /// <summary>Receives all events, for scripts.</summary>
+    /// <summary>
+    /// A callback that receives a line of text for each event, such as a sent frame or a role change. Script tests use it to build their
+    /// output.
+    /// </summary>
     public Action<ServerId, string>? Observer { get; set; }
 
     public ulong NextStart() => _starts++;
@@ -68,7 +71,7 @@ internal sealed class RaftWorld
 
     public static Member[] Members(int first, int count) => Enumerable.Range(first, count).Select(NewMember).ToArray();
 
-    /// <summary>Starts a member for the first time, or restarts it from its disk. Data in memory are lost.</summary>
+    /// <summary>Starts the given member for the first time, or restarts it from its disk, discarding its in-memory state.</summary>
     public RaftMember Start(
         int id, SavedDisk? disk = null, Membership? founding = null, ulong diskId = 0, RepairTarget repairTarget = default)
     {
@@ -179,7 +182,7 @@ internal sealed class RaftWorld
         member.Receive(by, Frame(PeerKind.TimeoutNow, by, member.Raft.Term, []));
     }
 
-    /// <summary>Encodes a frame as a member does.</summary>
+    /// <summary>Encodes a peer frame as if the member <paramref name="from"/> had sent it.</summary>
     public static byte[] Frame(PeerKind kind, ServerId from, Term term, ReadOnlySpan<byte> body, ulong diskId = 0)
     {
         var effects = new Effects();
@@ -201,7 +204,7 @@ internal sealed class RaftWorld
             Assert.True(turns < 100_000, "it does not come to rest");
     }
 
-    /// <summary>Delivers the frames that are in transit now, but not those that they cause.</summary>
+    /// <summary>Delivers the frames that are currently in transit. Any frames sent in response stay queued.</summary>
     public void DeliverOnce()
     {
         var now = Frames.Where(CanMove).ToArray();
@@ -277,7 +280,8 @@ internal sealed class RaftWorld
 
     private void Tick(RaftMember member)
     {
-        var now = Instant.Later(Now, member.Now.Instant);   // a test may have advanced this member alone, and no clock goes back
+        // A test may have advanced this member's clock beyond the shared clock, and it must not go backward.
+        var now = Instant.Later(Now, member.Now.Instant);
         member.Now = new(now, new((now - Instant.Origin).Ticks / TimeSpan.TicksPerMillisecond));
         member.Step(() => { });
     }

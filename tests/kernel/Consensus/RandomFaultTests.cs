@@ -5,8 +5,8 @@ using Quorate.Kernel.Primitives;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// Random members, frames, disks, crashes and links, while <see cref="RaftWorld"/> checks the safety properties. In the end all faults are
-/// healed, and all members must agree on all committed entries.
+/// Tests Raft under random message loss, reordering, disk delays, crashes and partitions, while <see cref="RaftWorld"/> checks the safety
+/// properties. At the end all faults are healed, and all members must agree on the committed entries.
 /// </summary>
 public class RandomFaultTests
 {
@@ -144,7 +144,10 @@ public class RandomFaultTests
             one.Step(() => one.Raft.Linked(other.Id, up, one.Now));
         }
 
-        /// <summary>No disk is reset here, so no member is ever outdated, whatever the order of frames.</summary>
+        /// <summary>
+        /// Sends Hello messages between random members, and asserts that none has halted. This test never rolls back a disk, so even a
+        /// delayed Hello must not make a member's disk look outdated.
+        /// </summary>
         private void SendLogEnd()
         {
             foreach (var other in _world.All)

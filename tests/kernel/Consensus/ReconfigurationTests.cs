@@ -65,8 +65,8 @@ public class ReconfigurationTests
     public void An_ensemble_without_voters_is_refused() => Assert.Equal("BadArguments", Outcome(leaving: "1,2,3", votersMin: 1));
 
     [Theory]
-    [InlineData("server.4=host3:2888:4888;2281")]      // the peer port of 3
-    [InlineData("server.4=host3:5888:2888;2281")]      // as an election port
+    [InlineData("server.4=host3:2888:4888;2281")]      // its peer port collides with member 3's peer port
+    [InlineData("server.4=host3:5888:2888;2281")]      // its election port collides with member 3's peer port
     [InlineData("server.4=host4:2888:3888;2888")]      // the client port equals its own peer port
     [InlineData("server.4=host4:2888:3888;host1:3888")]
     [InlineData("server.4=host4:2888:3888;[::]:3888")]

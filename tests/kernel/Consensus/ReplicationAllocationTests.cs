@@ -6,7 +6,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// After a warm-up, replicating an entry to two followers allocates nothing, from the proposal to the commit on all members.
+/// Tests that, after a warm-up, replicating an entry to two followers allocates no memory, from the proposal to the commit on all members.
 /// </summary>
 public class ReplicationAllocationTests
 {
@@ -14,7 +14,7 @@ public class ReplicationAllocationTests
     public void Replicating_allocates_nothing()
     {
         var trio = new Trio();
-        // Recompiled methods can add bytes to single rounds.
+        // JIT recompilation can add allocations to individual measurements, so one measurement of zero is enough.
         var bytes = Enumerable.Range(0, 6).Select(_ => trio.BytesOf(rounds: 1000)).ToArray();
         Assert.Contains(0, bytes[1..]);
     }

@@ -2,7 +2,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Elections, replication, flushes and read confirmation with a few members.</summary>
+/// <summary>Tests Raft's elections, log replication, flush rules and ReadIndex in small clusters.</summary>
 public class ReplicationTests
 {
     [Theory]

@@ -7,8 +7,9 @@ using Quorate.Tests.Storage;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// Stale flushes with the real journal: an entry is truncated while its flush runs, and then appended again
-/// (kernel/docs/design/consensus.md#stale-flushes). The script aba.txt shows the same with five members.
+/// Tests, with the real journal, that a stale flush completion does not mark an entry as durable if the entry was truncated and appended
+/// again while the flush was in flight (kernel/docs/design/consensus.md#stale-flushes). The script aba.txt covers the same scenario with
+/// five members.
 /// </summary>
 public class StaleFlushTests
 {
@@ -22,11 +23,11 @@ public class StaleFlushTests
         member.Flush();
         Assert.Equal("1", member.Acknowledged());
 
-        member.Write(leader: 1, term: 1, at: first, "b");       // its flush is pending
-        member.Write(leader: 2, term: 2, at: first, "c");       // truncates it
+        member.Write(leader: 1, term: 1, at: first, "b");       // the flush of "b" is now in flight
+        member.Write(leader: 2, term: 2, at: first, "c");       // a new leader overwrites "b"
         second = member.Write(leader: 1, term: 3, at: first, "b", entryTerm: 1);
         Assert.Equal(new(2), second.Index);
-        member.Flush(all: false);                               // completes the flush of the first b, with term and vote
+        member.Flush(all: false);                               // complete only the stale flush of the first "b"
         Assert.Equal("1", member.Acknowledged());
         member.Flush();
         Assert.Equal("2", member.Acknowledged());

@@ -72,7 +72,7 @@ public class StateSpaceTests
         public Action<RaftWorld> Prepare { get; init; } = _ => { };
     }
 
-    /// <summary>How often each kind of event may still happen.</summary>
+    /// <summary>The number of events of each kind that may still occur on the path being explored.</summary>
     private readonly record struct Budget
     {
         public int Timeouts { get; init; }
@@ -93,7 +93,9 @@ public class StateSpaceTests
         Propose,
     }
 
-    /// <summary>The conditions that an exploration must reach. Otherwise a depth that is too small would pass and prove nothing.</summary>
+    /// <summary>
+    /// Milestones that a state space search must reach. Asserting them prevents a search that is too shallow from passing vacuously.
+    /// </summary>
     [Flags]
     private enum Reached
     {
@@ -102,9 +104,9 @@ public class StateSpaceTests
         Leader = 1,
         /// <summary>A leader is elected in a later term.</summary>
         LaterLeader = 2,
-        /// <summary>An entry of the initial term is committed.</summary>
+        /// <summary>An entry is committed from the term of the leader that the search started with.</summary>
         Commit = 4,
-        /// <summary>An entry of a later term is committed.</summary>
+        /// <summary>An entry is committed from a term that began during the search.</summary>
         NewCommit = 8,
     }
 
@@ -276,7 +278,7 @@ public class StateSpaceTests
                     Add(ref hash, (ulong)inflights.Count);
                     break;
                 case Array { Length: > 64 }:
-                    break;   // a lookup table by server id; the same objects are hashed through the peer list
+                    break;   // Skip the table of peers by server id, because the same objects are hashed through the peer list.
                 case IEnumerable all:
                     foreach (var one in all)
                         Add(ref hash, one, now, timeout);

@@ -6,7 +6,9 @@ using Quorate.Tests.StateMachine;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>One test for each claim of the Raft thesis (Ongaro, 2014) that Quorate relies on, with its section.</summary>
+/// <summary>
+/// Tests each claim of the Raft thesis (Ongaro, 2014) that Quorate relies on. The section numbers below refer to the thesis.
+/// </summary>
 public class ThesisTests
 {
     /// <summary>§3.4: a member votes at most once in a term, for the first candidate.</summary>
@@ -24,8 +26,8 @@ public class ThesisTests
     }
 
     /// <summary>
-    /// The journal may have entries of a term that the superblock does not have yet. The member has sent nothing in that term, so it can
-    /// enter the term again (kernel/docs/design.md#durable-before-it-counts).
+    /// After a crash, the journal may hold entries from a term that the superblock has not recorded. A member sends nothing in a term until
+    /// that term is durable, so it can safely adopt the journal's term with no vote cast (kernel/docs/design.md#durable-before-it-counts).
     /// </summary>
     [Fact]
     public void A_member_whose_journal_is_ahead_of_its_term_starts_in_the_term_of_the_journal()
@@ -129,7 +131,10 @@ public class ThesisTests
         world.ExpectAgreement();
     }
 
-    /// <summary>§3.6.2: a leader counts replicas only for entries of its own term (figure 3.8 is a script).</summary>
+    /// <summary>
+    /// §3.6.2: a leader commits by counting replicas only for entries of its own term. A separate script test covers the scenario of figure
+    /// 3.8.
+    /// </summary>
     [Fact]
     public void An_entry_of_an_older_term_is_committed_by_an_entry_of_the_leaders_term()
     {
@@ -143,16 +148,20 @@ public class ThesisTests
         world[2].IsDiskSlow = world[3].IsDiskSlow = true;
         world.StartElection(1);
         world.Settle();
-        world[2].FinishDisk();   // its vote
+        world[2].FinishDisk();   // persist member 2's vote, but not yet the new leader's no-op
         world.Settle();
         Assert.Equal(Role.Leader, world[1].Raft.Role);
-        Assert.Equal(LogIndex.Zero, world[1].Raft.Committed);   // although all three have it on disk
+        // The entry from the old term is not committed, although all three members have it on disk.
+        Assert.Equal(LogIndex.Zero, world[1].Raft.Committed);
         world[2].FinishDisk();
         world.Settle();
         Assert.Equal(["old", "open"], world[1].Applied);
     }
 
-    /// <summary>§3.6.3, leader completeness. RaftWorld checks it at each election; this is a case where it matters.</summary>
+    /// <summary>
+    /// §3.6.3, leader completeness: a new leader has every committed entry. Here a member that missed a committed entry campaigns first,
+    /// and must lose.
+    /// </summary>
     [Fact]
     public void A_member_that_lacks_committed_entries_is_not_elected()
     {
@@ -228,7 +237,7 @@ public class ThesisTests
         Assert.Equal("1 4 5", world.Leader.Raft.Membership.ToString());
     }
 
-    /// <summary>§4.2.1: new members catch up first, without a vote.</summary>
+    /// <summary>§4.2.1: a new member first catches up as a non-voting learner.</summary>
     [Fact]
     public void A_learner_receives_entries_but_does_not_count()
     {
@@ -256,15 +265,18 @@ public class ThesisTests
         leader.Propose(leader.Raft.Membership.EnterJoint(new(Voters(2, 3), [])));
         world.DeliverOnce();
         world[2].FinishDisk();
-        world[2].IsDiskSlow = true;   // it has the joint entry, but not the next ones yet
+        world[2].IsDiskSlow = true;   // member 2 has flushed the joint entry, and now stops flushing
         world.Settle();
         Assert.Equal("2 3", leader.Raft.Membership.ToString());
-        Assert.Equal(Role.Leader, leader.Raft.Role);   // the leave entry is on 1 and 3, but 1 does not count
+        // The entry that ends joint consensus is on members 1 and 3, but is not committed, because member 1 is not in the new
+        // configuration.
+        Assert.Equal(Role.Leader, leader.Raft.Role);
         world[2].IsDiskSlow = false;
         world.Settle();
         Assert.Equal(Role.Follower, leader.Raft.Role);
         Assert.Equal("members(2 3)", leader.Applied[^1]);
-        Assert.True(world.Leader.Raft.IsEstablishedLeader);   // by a transfer, not by a timeout
+        // No time has passed, so the new leader came from a leadership transfer and not from an election timeout.
+        Assert.True(world.Leader.Raft.IsEstablishedLeader);
     }
 
     /// <summary>§4.2.3, §9.6: a removed member, or one that was disconnected, does not disturb members that have a leader.</summary>
@@ -282,7 +294,7 @@ public class ThesisTests
         Assert.Equal(term, leader.Raft.Term);
         Assert.Equal(Role.Leader, leader.Raft.Role);
         Assert.Equal(leader.Id, world[3].Raft.Leader);
-        // They ignore even a real vote request in a newer term.
+        // A follower with a live leader also rejects a real vote request (not just a pre-vote), and does not adopt its newer term.
         Ask(world, 3, voter: 2, term: term.Value + 5, lastIndex: 99, lastTerm: term.Value);
         Assert.False(Granted(world, 2, 3));
         Assert.Equal(term, world[2].Raft.Term);
@@ -320,7 +332,7 @@ public class ThesisTests
         world.ExpectAgreement();
     }
 
-    /// <summary>§5.3: a snapshot of a prefix of the log keeps the entries after it.</summary>
+    /// <summary>§5.3: a follower that receives a snapshot of a prefix of its log keeps the entries that follow the snapshot.</summary>
     [Fact]
     public void A_snapshot_within_the_log_only_advances_the_commit_index()
     {
@@ -351,7 +363,8 @@ public class ThesisTests
         Assert.Equal(ApplyStatus.Duplicate, driver.Create(session, 1, "/q-", Sequential).Status);
         Assert.Equal((zxid, digest), (driver.Machine.Zxid, driver.Machine.Digest));
         Assert.Equal(ApplyStatus.Applied, driver.Create(session, 2, "/q-", Sequential).Status);
-        Assert.Equal(ApplyStatus.Duplicate, driver.Create(session, 1, "/q-", Sequential).Status);   // however late it arrives
+        // A duplicate is detected even if it arrives after later commands.
+        Assert.Equal(ApplyStatus.Duplicate, driver.Create(session, 1, "/q-", Sequential).Status);
         Assert.NotEqual(Tree.None, driver.Machine.Tree.Find("/q-0000000001"u8));
         Assert.Equal(Tree.None, driver.Machine.Tree.Find("/q-0000000002"u8));
     }
@@ -371,7 +384,9 @@ public class ThesisTests
         Assert.Equal(Role.Follower, leader.Raft.Role);
     }
 
-    /// <summary>§6.4: a read waits for the no-op entry and for a confirmation that started after the request.</summary>
+    /// <summary>
+    /// §6.4: ReadIndex waits for the new leader's no-op entry, and for a heartbeat round that started after the read was requested.
+    /// </summary>
     [Fact]
     public void ReadIndex_is_not_confirmed_before_the_leaders_no_op_is_applied()
     {
@@ -394,7 +409,7 @@ public class ThesisTests
         Assert.Equal(round, leader.Raft.ConfirmRounds());
     }
 
-    /// <summary>§6.4: replies of another term confirm nothing.</summary>
+    /// <summary>§6.4: heartbeat replies from an earlier term do not prove that the leader is still current.</summary>
     [Fact]
     public void A_reply_of_an_older_term_confirms_nothing()
     {
@@ -431,7 +446,8 @@ public class ThesisTests
         world[3].IsDiskSlow = true;
         leader.Propose("on 2");
         world.Settle();
-        Assert.Equal("on 2 and 3", leader.Applied[^1]);   // the leader has it only in memory, which does not count
+        // The second entry is not committed: only member 2 has flushed it, and the leader's unflushed copy does not count.
+        Assert.Equal("on 2 and 3", leader.Applied[^1]);
         leader.IsDiskSlow = false;
         world.Settle();
         Assert.Equal("on 2", leader.Applied[^1]);

@@ -5,7 +5,8 @@ using Quorate.Kernel.Discovery;
 namespace Quorate.Tests.Discovery;
 
 /// <summary>
-/// Client-side service discovery in isolation: suspects, ejection and load balancing. Each instance is named by a letter.
+/// Tests client-side load balancing, the ejection of failing instances, and suspects: instances that have vanished from the registry but
+/// may still be running. Each instance is named by a letter.
 /// </summary>
 public sealed class CallerTests
 {
@@ -276,7 +277,9 @@ public sealed class CallerTests
 
     private void Call(char name, CallOutcome outcome) => End(Begin(name), outcome);
 
-    /// <summary>Returns the instances that get any of many successful calls.</summary>
+    /// <summary>
+    /// Makes up to 200 successful calls through the balancer, and returns the sorted names of the instances that received at least one.
+    /// </summary>
     private string Called(bool withSuspects = true)
     {
         var called = new SortedSet<char>();

@@ -6,7 +6,10 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>A single server becomes a member that others can reach.</summary>
+/// <summary>
+/// Tests that a standalone server publishes the address from its <c>server.N</c> config line in /zookeeper/config, so that new members can
+/// reach it.
+/// </summary>
 public sealed class AddMembersTests
 {
     [Fact]

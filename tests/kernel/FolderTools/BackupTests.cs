@@ -7,7 +7,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>A backup of a running ensemble, and the new ensemble that starts with it.</summary>
+/// <summary>Tests taking a backup of a running cluster, and starting a new cluster from it.</summary>
 public class BackupTests
 {
     private const int Timeout = 30_000;
@@ -63,7 +63,9 @@ public class BackupTests
             folders.Length);
     }
 
-    /// <summary>Each backup was written by a build with that format version, while a session owned an ephemeral.</summary>
+    /// <summary>
+    /// Each fixture is a backup written by an older build with the given format version. It contains one session and its ephemeral znode.
+    /// </summary>
     [Theory, InlineData(6u), InlineData(7u)]
     public void A_backup_of_an_older_format_version_is_restored_in_the_current_format(uint version)
     {
@@ -100,7 +102,7 @@ public class BackupTests
             (owner, password) = (client.Id, client.Password);
             backup = Backups.Take(ensemble, 1, disks[1]);
             last = ensemble.Members[0].Server.Machine.Zxid;
-            // The backup does not contain later changes, but clients have seen their zxids and sessions.
+            // This session and write are not in the backup, but a client has seen their ids, so the restored server must not reuse them.
             using var late = Connect(ensemble.Members[2]);
             Create(late, "/late");
         }
@@ -111,7 +113,7 @@ public class BackupTests
         {
             Assert.Equal(owner, again.Id);
             var restored = again.Tree();
-            // Curator would connect to the members that it finds in the configuration.
+            // The restore must clear /zookeeper/config, or Curator would connect to the old cluster's members listed there.
             Assert.StartsWith("/zookeeper/config data= ", Assert.Single(restored.Except(shown)), StringComparison.Ordinal);
             Assert.Equal(shown.Count, restored.Count);
             Create(again, "/later");
@@ -185,7 +187,8 @@ public class BackupTests
         MemoryDisk[] disks = [Backups.Restore(first), new(), Backups.Restore(Populated(more: 1))];
         Assert.Throws<InvalidOperationException>(() => Start(disks));
         Assert.True(_notes.Contains("hold or expect different initial states"), _notes.ToString());
-        // The empty member has recorded that it waits for one of the states, so it does not start without it, even alone.
+        // The member with the empty disk has durably recorded that it expects a restored state, so it refuses to start without one, even as
+        // a standalone server.
         var refused = Assert.Throws<InvalidOperationException>(() => MemoryEnsemble.Start(Options() with { Disk = disks[1] }));
         Assert.Contains("is waiting for the initial state", refused.Message, StringComparison.Ordinal);
     }
@@ -200,7 +203,8 @@ public class BackupTests
         Assert.Throws<InvalidOperationException>(() => Start([new(), disks[1], new()]));
         Assert.True(_notes.Contains("none of them holds"), _notes.ToString());
         var old = Disks(3);
-        MemoryEnsemble.Start(Options() with { Disk = old[0], Disks = old, Seed = 100 }, old.Length).Dispose();   // with other disk ids
+        // Create an unrelated cluster. The different seed gives its members different disk ids.
+        MemoryEnsemble.Start(Options() with { Disk = old[0], Disks = old, Seed = 100 }, old.Length).Dispose();
         Assert.Throws<InvalidOperationException>(() => Start([old[0], disks[1], new()]));
         Assert.True(_notes.Contains("this member is waiting for a state for a new cluster"), _notes.ToString());
     }
@@ -330,7 +334,7 @@ public class BackupTests
         }
     }
 
-    /// <summary>Returns a backup of a server with data.</summary>
+    /// <summary>Starts a standalone server, creates 20 + <paramref name="more"/> znodes, and returns a backup of it.</summary>
     private byte[] Populated(int more = 0)
     {
         MemoryDisk[] disks = [new()];

@@ -6,12 +6,17 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>Backups of in-memory servers, restored to in-memory disks, as the commands do with files.</summary>
+/// <summary>
+/// Helpers that back up in-memory servers and restore to in-memory disks, as the backup and restore commands do with files.
+/// </summary>
 internal static class Backups
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Requests a backup from a member and waits until the snapshot is complete. It is kept until <see cref="End"/>.</summary>
+    /// <summary>
+    /// Requests a backup from the given member, waits until it is ready, and returns its bytes. The member retains the backup's snapshot
+    /// file until <see cref="End"/> is called.
+    /// </summary>
     public static byte[] Begin(MemoryEnsemble ensemble, int member, MemoryDisk disk)
     {
         var asked = ensemble.Members[member];
@@ -26,7 +31,7 @@ internal static class Backups
 
     public static void End(MemoryEnsemble ensemble, int member) => ensemble.Members[member].Ask(OperatorRequest.EndBackup);
 
-    /// <summary>Returns a complete backup.</summary>
+    /// <summary>Takes a backup from the given member, lets the member release the snapshot, and returns the backup's bytes.</summary>
     public static byte[] Take(MemoryEnsemble ensemble, int member, MemoryDisk disk)
     {
         var backup = Begin(ensemble, member, disk);
@@ -69,7 +74,7 @@ internal static class Backups
     }
 }
 
-/// <summary>Records the log of servers.</summary>
+/// <summary>Collects the servers' diagnostic log messages, so that tests can assert on them.</summary>
 internal sealed class RecordedLog : ITrace
 {
     private readonly ConcurrentQueue<string> _lines = new();

@@ -5,7 +5,10 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>Zxids grow over any series of restores, exports and imports, from whichever earlier copy each of them starts.</summary>
+/// <summary>
+/// Tests that zxids keep increasing across any sequence of restores, exports and imports, even if a step starts from an older backup or
+/// export.
+/// </summary>
 public sealed class CutoverTests
 {
     private static readonly DateTimeOffset Today = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -33,7 +36,8 @@ public sealed class CutoverTests
         {
             var service = new CutoverTests();
             MemoryDisk[] original = [new()];
-            for (var start = 0; start <= restarts; start++)   // uses up terms faster than the clock-derived term advances
+            // Each restart increments the term, which can push it ahead of the term that a restore derives from the wall clock.
+            for (var start = 0; start <= restarts; start++)
                 service.Serve(original);
             foreach (var (way, copy, pause) in steps)
             {
@@ -104,7 +108,8 @@ public sealed class CutoverTests
         var export = new FolderExport(Backups.Read(_backups[copy % _backups.Count]), Now);
         _exports.Add((export.SnapshotName, export.Next().ToArray()));
         _now += export.Cutover!.Wait;
-        // A standalone ZooKeeper continues the epoch of its snapshot, and an ensemble begins the next one.
+        // A standalone ZooKeeper continues in the exported snapshot's epoch, and an ensemble begins the next one, so treat zxids of both
+        // epochs as used.
         Grows(export.Summary!.LastZxid, new(export.Summary.LastZxid.Epoch.Next, 100));
     }
 
@@ -118,7 +123,10 @@ public sealed class CutoverTests
         return disk;
     }
 
-    /// <summary>Runs an ensemble that takes a write and a backup. The backup has no sessions, which would lengthen the wait.</summary>
+    /// <summary>
+    /// Starts a cluster on the given disks, asserts that its zxids exceed all earlier ones, and takes a backup. The session is closed
+    /// first, because sessions in a backup make its restore wait longer.
+    /// </summary>
     private void Serve(MemoryDisk[] disks)
     {
         var time = new ManualTime(_now);

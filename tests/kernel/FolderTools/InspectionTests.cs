@@ -8,7 +8,9 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>An inspection finds the same state as a start, and changes nothing.</summary>
+/// <summary>
+/// Tests that offline inspection of a data directory finds the same state as server recovery would, and modifies no files.
+/// </summary>
 public class InspectionTests
 {
     private static readonly Settings SmallSegments = new() { SegmentBytes = 12_288, SnapshotsKept = 2 };
@@ -49,7 +51,9 @@ public class InspectionTests
         Assert.Empty(inspection.Znodes);
     }
 
-    /// <summary>With any corrupt sector, the inspection refuses a folder exactly if a start does, and throws no exception.</summary>
+    /// <summary>
+    /// Whichever sectors are corrupt, inspection rejects the data directory if and only if server startup does, and never throws.
+    /// </summary>
     [Fact]
     public void Corruption_is_reported_as_a_start_would_report_it()
     {

@@ -11,7 +11,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>Files whose checksums match, but which no correct writer produces.</summary>
+/// <summary>Tests the handling of backups, snapshots and imported files that have valid checksums but invalid contents.</summary>
 public class InvalidContentTests
 {
     private const byte SessionTag = 3, MembershipTag = 4;
@@ -133,7 +133,10 @@ public class InvalidContentTests
         Vectors.Says("their tree is inconsistent", Vectors.Import(new() { ["snapshot.0"] = snapshot.Bytes() }).Error);
     }
 
-    /// <summary>ZooKeeper lists children in any order, a multi gives several of them one zxid, and 3.4 allowed U+007F in a name.</summary>
+    /// <summary>
+    /// All of these occur in real snapshots: ZooKeeper writes children in any order, siblings created by one multi share a czxid, and
+    /// ZooKeeper 3.4 allowed U+007F in znode names.
+    /// </summary>
     [Fact]
     public void An_import_accepts_the_oddities_of_real_files()
     {
@@ -163,7 +166,10 @@ public class InvalidContentTests
         return backup;
     }
 
-    /// <summary>Changes the records of a file whose snapshot has one chunk of content, and repairs the checksums of that chunk.</summary>
+    /// <summary>
+    /// Returns a copy of the file with <paramref name="change"/> applied to its snapshot records and the checksums recomputed. The snapshot
+    /// must have a single content chunk.
+    /// </summary>
     private static byte[] Forged(byte[] file, int snapshotAt, Action<List<byte[]>> change)
     {
         var start = snapshotAt + (int)DataFolderReport.ChunkBytes(file.AsSpan(snapshotAt));

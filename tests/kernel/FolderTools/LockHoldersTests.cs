@@ -2,7 +2,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>The holders that <c>quorate history</c> derives from the changes of a queue.</summary>
+/// <summary>Tests how <c>quorate history</c> derives the past holders of a lock from the creations and deletions of its znodes.</summary>
 public sealed class LockHoldersTests
 {
     [Theory]

@@ -8,7 +8,7 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.FolderTools;
 
-/// <summary>Earlier states of a data folder: how long they are kept, and the backups that are made of them.</summary>
+/// <summary>Tests point-in-time recovery: how much history a data directory retains, and backups of the state at an earlier zxid.</summary>
 public sealed class UndoTests
 {
     private static readonly Limits Small = new() { LogRingBytes = 4 << 20, LogRingEntries = 256 };
@@ -136,7 +136,9 @@ public sealed class UndoTests
         Assert.Contains("is intact, but cannot be applied", world.Server.Failure, StringComparison.Ordinal);
     }
 
-    /// <summary>Returns a segment with one more entry, which has valid checksums, and a command that no server can apply.</summary>
+    /// <summary>
+    /// Returns a copy of the given journal segment with an extra entry that has valid checksums but a command that no server can apply.
+    /// </summary>
     internal static byte[] WithFatalEntry(byte[] superblock, ulong number, byte[] segment, int length)
     {
         var diskId = DataFolderReport.Superblock(superblock)[0].State.DiskId;

@@ -41,7 +41,10 @@ public class AllocationTests
         Assert.Equal(0, load.BytesPerRound());
     }
 
-    /// <summary>Clients that send the same frames repeatedly, without allocations outside of the front.</summary>
+    /// <summary>
+    /// A test harness in which clients repeatedly send the same frames to <c>Front</c>, the server's client-facing layer. The harness
+    /// reuses its buffers, so that it adds no allocations to the measurement.
+    /// </summary>
     private sealed class Load : IProposer
     {
         private readonly byte[][] _frames;

@@ -7,7 +7,8 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Frontend;
 
 /// <summary>
-/// A front with a real machine and a log that applies entries on request, so that tests can write down any order of events.
+/// A test harness for <c>Front</c>, the server's client-facing layer. It uses the real state machine, and a fake log that applies entries
+/// only when the test asks, so that tests control the order of events.
 /// </summary>
 internal sealed class FrontWorld : IProposer
 {
@@ -54,7 +55,9 @@ internal sealed class FrontWorld : IProposer
     /// <summary>The kinds of all proposed entries.</summary>
     public List<CommandKind> Proposed { get; } = [];
 
-    /// <summary>The leader's decision on a reconfig.</summary>
+    /// <summary>
+    /// The encoded outcome that is appended to each proposed reconfig entry, in place of the decision that a real leader would add.
+    /// </summary>
     public byte[] Decision { get; set; } = [];
 
     public void Propose(in Command command)
@@ -112,7 +115,9 @@ internal sealed class FrontWorld : IProposer
 
     public void Close(TestClient client) => Front.Closed(client.Id);
 
-    /// <summary>Appends an entry of another member or of the leader itself.</summary>
+    /// <summary>
+    /// Appends the given command directly to the fake log. Tests use this for entries that come from another member or from the leader.
+    /// </summary>
     public void Log(in Command command)
     {
         var bytes = new byte[CommandCodec.Length(command)];
@@ -120,7 +125,9 @@ internal sealed class FrontWorld : IProposer
         _log.Enqueue(bytes);
     }
 
-    /// <summary>Applies the next entry if possible. Returns false if there is none or it must wait.</summary>
+    /// <summary>
+    /// Applies the next log entry. Returns false if there is none, or if earlier reads of its session must be answered first.
+    /// </summary>
     public bool ApplyOne()
     {
         if (_log.Count == 0)
@@ -150,14 +157,17 @@ internal sealed class FrontWorld : IProposer
         Perform();
     }
 
-    /// <summary>Notifies the front that a client reads again.</summary>
+    /// <summary>Signals that the given client's socket has drained, so that the server may resume sending it replies.</summary>
     public void Drained(TestClient client)
     {
         Front.Drained(client.Id, Now, _effects);
         Perform();
     }
 
-    /// <summary>Delivers the step of a SASL exchange that the host has evaluated; null as identity for a failure.</summary>
+    /// <summary>
+    /// Delivers the result of one SASL step, as the host would. The identity is null if authentication failed, and empty if the exchange is
+    /// not finished.
+    /// </summary>
     public void Sasl(TestClient client, int xid, string token, string? identity)
     {
         var step = new Arena();
@@ -307,7 +317,7 @@ internal sealed class TestClient(FrontWorld world, ConnectionId id)
         return new(xid, zxid, error, reader.Rest.ToArray());
     }
 
-    /// <summary>Returns a short description of everything received.</summary>
+    /// <summary>Dequeues all received replies and notifications, and returns a short description of each.</summary>
     public string[] TakeAll()
     {
         var all = new List<string>();

@@ -4,7 +4,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Compares the log's ring buffer with a plain list.</summary>
+/// <summary>Tests the in-memory log's ring buffer against a plain list as a reference model.</summary>
 public class EntryLogTests
 {
     private static readonly Limits Tiny = new() { LogRingBytes = 4096, LogRingEntries = 16 };

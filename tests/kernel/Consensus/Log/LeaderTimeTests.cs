@@ -2,7 +2,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Followers track entry timestamps, so that they can tell a clock jump from elapsed time once they become the leader.</summary>
+/// <summary>
+/// Tests that followers track entry timestamps, so that a new leader does not mistake a clock jump for elapsed time and expire TTL znodes
+/// early.
+/// </summary>
 public sealed class LeaderTimeTests
 {
     [Fact]

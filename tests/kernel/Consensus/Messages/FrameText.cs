@@ -5,10 +5,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Describes the body of an entry.</summary>
+/// <summary>Formats the body of a log entry as text.</summary>
 internal delegate string EntryText(ReadOnlySpan<byte> body);
 
-/// <summary>Describes frames between members.</summary>
+/// <summary>Formats peer protocol frames as one-line text for test output.</summary>
 internal static class FrameText
 {
     public static string Of(byte[] frame) => Of(frame, RaftMember.Text);

@@ -5,7 +5,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Frames between members: decoding restores what was encoded, and arbitrary bytes are rejected without an exception.</summary>
+/// <summary>
+/// Tests that peer protocol frames round-trip through the codec, and that malformed frames are rejected without an exception.
+/// </summary>
 public class PeerCodecTests
 {
     private static readonly PeerIdentity NewMember = new(7, 1001);

@@ -3,7 +3,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// A leader blames link delays on its own replication traffic, unless the links have carried that rate without delay before.
+/// Tests when a leader considers itself busy, meaning that its own replication traffic may be causing network delays. It is not busy if the
+/// links have carried the same rate without delay before.
 /// </summary>
 public class ReplicationLoadTests
 {

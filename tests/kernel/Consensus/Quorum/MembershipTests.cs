@@ -101,7 +101,9 @@ public class MembershipTests
         [.. Enumerable.Range(0, 3).Select(place => (Id: place + 1, Disk: number >> (2 * place) & 3)).Where(member => member.Disk != 0)
             .Select(member => new Member(new((byte)member.Id), DiskId: member.Disk == 3 ? 0 : (ulong)member.Disk))], []);
 
-    /// <summary>Whether every majority of the first membership shares a disk with every majority of the second.</summary>
+    /// <summary>
+    /// Whether every quorum of the first membership intersects every quorum of the second, in a member with the same server id and disk id.
+    /// </summary>
     private static bool AlwaysMeet(Membership one, Membership other) =>
         !Enumerable.Range(0, 64).Any(disks => IsMajority(one, disks) && IsMajority(other, 63 - disks));
 

@@ -4,12 +4,16 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Compares the majority functions with simple ones that count the members or try all possible votes.</summary>
+/// <summary>
+/// Tests the quorum calculations against naive reference implementations that count members or enumerate all possible votes.
+/// </summary>
 public class QuorumProperties
 {
     private static readonly Gen<ulong[]> Matches = Gen.ULong[0, 12].Array[0, Quorum.VotersMax];
 
-    /// <summary>Pairs of configurations of five servers that can be in force together, as sets of bits.</summary>
+    /// <summary>
+    /// Joint consensus configurations over five servers. The incoming and outgoing voter sets are bit masks with one bit per server.
+    /// </summary>
     private static readonly (int Incoming, int Outgoing)[] Pairs =
         [(0b00111, 0b11100), (0b00111, 0b01111), (0b11111, 0b00001), (0b00011, 0b11000)];
 

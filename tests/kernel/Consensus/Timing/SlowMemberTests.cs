@@ -3,7 +3,9 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
-/// <summary>Slow members: adaptive election timeouts, and leaders whose process stalls repeatedly.</summary>
+/// <summary>
+/// Tests how Raft copes with slow members: election timeouts adapt, and a leader whose process stalls repeatedly transfers leadership.
+/// </summary>
 public class SlowMemberTests
 {
     private static readonly Settings Settings = new();
@@ -144,7 +146,10 @@ public class SlowMemberTests
         Assert.True(world.HasLeader);
     }
 
-    /// <summary>A leader must not step down while its followers still wait for it, nor lead much longer than they wait.</summary>
+    /// <summary>
+    /// The adaptive election timeouts must stay close. Otherwise the leader would step down while its followers still trust it, or keep
+    /// leading long after they have timed out.
+    /// </summary>
     [Fact]
     public void After_late_replies_leader_and_followers_use_the_same_longer_timeout()
     {
@@ -190,7 +195,10 @@ public class SlowMemberTests
         Assert.Equal(Settings.ElectionTimeout, timeout.Value);
     }
 
-    /// <summary>Pauses some members for 300 ms of every 400.</summary>
+    /// <summary>
+    /// Runs for the given number of seconds. Every 400 ms, it reports a process pause to each member selected by <paramref name="isLate"/>,
+    /// as if that member had woken up 250 ms late.
+    /// </summary>
     private static void PauseRepeatedly(RaftWorld world, int seconds, Func<RaftMember, bool> isLate)
     {
         for (var end = world.Now + TimeSpan.FromSeconds(seconds); world.Now < end;)

@@ -5,7 +5,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// A link is degraded only if its round trip stays far above its best, and neither host pauses nor load explain the delay.
+/// Tests that a peer link is classified as degraded only if its round-trip time stays far above its baseline, and neither process pauses
+/// nor load explain the delay.
 /// </summary>
 public class LinkQualityTests
 {
@@ -158,7 +159,11 @@ public class LinkQualityTests
             return link;
         }
 
-        /// <summary>Repeats a window of five seconds. Round trips and lateness are in milliseconds.</summary>
+        /// <summary>
+        /// Simulates the given number of five-second measurement windows, each with one probe per element of <paramref name="roundTrips"/>,
+        /// and returns the link's condition. Round-trip times and the local process pause, <paramref name="lateness"/>, are in
+        /// milliseconds.
+        /// </summary>
         public LinkCondition Run(int windows, int[] roundTrips, LinkProbe probe = default, int lateness = 0, bool isBusy = false)
         {
             for (var i = 0; i < windows; i++)

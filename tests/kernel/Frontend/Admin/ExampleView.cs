@@ -7,7 +7,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>A server with two connections, three sessions and three watches, listed out of order.</summary>
+/// <summary>
+/// Fake server state for tests of admin output, with two connections, three sessions and three data watches. They are deliberately listed
+/// out of order, to test that the output is sorted.
+/// </summary>
 internal sealed class ExampleView : IAdminView
 {
     public long? ReplacedDisks => null;

@@ -5,7 +5,9 @@ using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The table of metrics is complete, and mntr shows all of it.</summary>
+/// <summary>
+/// Tests that every field of <c>ServerStatistics</c> has a metric in <c>Metrics.All</c>, and that <c>mntr</c> reports these metrics.
+/// </summary>
 public class MetricTableTests
 {
     private const string OfLeaders = "learners synced_followers synced_observers synced_non_voting_followers pending_syncs leader_uptime "
@@ -45,7 +47,10 @@ public class MetricTableTests
         Assert.Equal(before, Mntr());
     }
 
-    /// <summary>Monitoring depends on these names and formats. New metrics may be inserted between them.</summary>
+    /// <summary>
+    /// Monitoring tools depend on these metric names and value formats. The test ignores additional metrics, so new ones may be added
+    /// anywhere.
+    /// </summary>
     [Fact]
     public void Published_names_and_formats_stay_as_they_are()
     {
@@ -84,7 +89,10 @@ public class MetricTableTests
         Assert.Equal(missing.Split(' '), all.Except(Mntr().Select(static line => line.Split('=')[0])));
     }
 
-    /// <summary>Counts some events, or three latencies of 1.0, 1.7 and 2.4 ms, or three sizes of 30, 10 and 20 bytes.</summary>
+    /// <summary>
+    /// Fills the given statistics field with sample data. A counter is set to the length of its name, a latency statistic gets 1.0, 1.7 and
+    /// 2.4 ms, and a size statistic gets 30, 10 and 20 bytes.
+    /// </summary>
     private void Count(FieldInfo field)
     {
         switch (field.GetValue(_view.Statistics))
@@ -107,7 +115,7 @@ public class MetricTableTests
         }
     }
 
-    /// <summary>The lines of the answer to mntr as name=value, without zk_.</summary>
+    /// <summary>Runs <c>mntr</c> and returns its output as <c>name=value</c> lines, without the <c>zk_</c> prefix.</summary>
     private string[] Mntr()
     {
         var arena = new Arena();

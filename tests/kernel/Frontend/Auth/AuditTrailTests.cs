@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The requests and the entries that have a line in the audit log.</summary>
+/// <summary>Tests which client requests and session events are written to the audit log.</summary>
 public class AuditTrailTests
 {
     private readonly SoloWorld _world = new SoloWorld { Audit = [] }.Start();

@@ -3,7 +3,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>A packet without its password is answered like the original, and proves the same identities.</summary>
+/// <summary>
+/// Tests that an auth packet whose password has been replaced by its hash gets the same reply, and grants the same identities, as the
+/// original packet.
+/// </summary>
 public sealed class AuthPacketsTests
 {
     private static readonly Settings Settings = new() { EnsembleNames = ["ours"], DigestAlgorithm = "SHA256" };
@@ -48,7 +51,10 @@ public sealed class AuthPacketsTests
         return hashed.Written.ToArray();
     }
 
-    /// <summary>Returns the reply to a packet, and the ACL that the identities of the client give a new znode.</summary>
+    /// <summary>
+    /// Sends the given auth packet, and returns the connection's state and all replies as text. To reveal the client's identities, it also
+    /// creates a znode with the "auth" ACL scheme and reads the ACL back.
+    /// </summary>
     private static string Result(byte[] packet, bool isHashed, bool isBeforeGrant)
     {
         var world = new FrontWorld(Settings);

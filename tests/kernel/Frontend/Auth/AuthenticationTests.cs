@@ -53,7 +53,10 @@ public class AuthenticationTests
         Assert.Equal(ErrorCode.Ok, client.Call(RequestFrames.Read(2, OpCode.Exists, "/")).Error);
     }
 
-    /// <summary>kazoo treats the null token as a challenge, and would keep answering it forever.</summary>
+    /// <summary>
+    /// A server without SASL replies with a null token. The kazoo client treats that as a challenge and would answer it forever, so the
+    /// second SASL packet must fail.
+    /// </summary>
     [Fact]
     public void A_client_that_requires_sasl_is_refused()
     {

@@ -4,7 +4,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>SASL exchanges that the host has evaluated: replies, identities, and failures.</summary>
+/// <summary>
+/// Tests the replies, identities and errors that the kernel produces for each step of a SASL exchange. The host runs the SASL mechanism
+/// itself, so the tests supply its results.
+/// </summary>
 public class SaslTests
 {
     private const string NullToken = "FFFFFFFF";

@@ -4,13 +4,13 @@ using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Which clients are admitted by a cluster that requires a verified identity.</summary>
+/// <summary>Tests which clients are served when <c>RequiresVerifiedIdentity</c> is set.</summary>
 public sealed class VerifiedIdentityTests
 {
     private static readonly Settings Closed = new()
     {
         RequiresVerifiedIdentity = true,
-        SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=",   // super:secret
+        SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=",   // the digest of the credentials "super:secret"
     };
 
     private static readonly Gen<(string Scheme, string Credentials)> Packet = Gen.Int[0, 7].Select(static choice => choice switch
@@ -25,7 +25,10 @@ public sealed class VerifiedIdentityTests
         _ => ("x509", "CN=bob"),
     });
 
-    /// <summary>The scheduler marks listed digests in the packet's type field, so the client also tries to forge that field.</summary>
+    /// <summary>
+    /// When the server hashes an auth packet's password, it records in the packet's type field whether the digest belongs to a configured
+    /// user. The test client also sets that field itself, to check that it cannot be forged.
+    /// </summary>
     [Fact]
     public void A_client_is_served_only_if_its_first_credentials_are_a_listed_digest_or_the_super_digest() =>
         Gen.Select(Packet.Array[0, 5], Gen.Byte[0, 1], Gen.Bool, Gen.Bool).Sample(static (packets, type, isHashed, isBeforeGrant) =>

@@ -25,7 +25,7 @@ public class ConnectionsTests
         Assert.Equal(0, _connections.Count);
         Assert.True(_connections.HasUnusedWatches);
         var next = Open(2);
-        Assert.NotEqual(greedy.Slot, next.Slot);   // the slot still has watches
+        Assert.NotEqual(greedy.Slot, next.Slot);   // The closed connection's slot still has watches, so it must not be reused yet.
         Assert.Equal(0, _watches.CountOf(next.Slot));
 
         var batches = 0;

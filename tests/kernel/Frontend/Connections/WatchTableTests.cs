@@ -10,7 +10,9 @@ public class WatchTableTests
 {
     private enum Do { Arm, Disarm, Forget, TakeOneShots }
 
-    /// <summary>Short and long paths, which use blocks of several sizes and separate pages.</summary>
+    /// <summary>
+    /// Paths of widely varying length, to cover several of the allocator's block sizes as well as paths that need their own page.
+    /// </summary>
     private static readonly byte[][] Paths =
         [.. Enumerable.Range(0, 12).Select(i => Encoding.UTF8.GetBytes("/" + new string((char)('a' + i), i * i * i * 5 + i)))];
 

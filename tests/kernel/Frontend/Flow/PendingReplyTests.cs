@@ -4,7 +4,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Only the host limits unread replies, so the kernel must not buffer many replies before it passes them to the host.</summary>
+/// <summary>
+/// Tests that the kernel passes large replies to the host promptly. Only the host limits the memory of unread replies, so replies that
+/// piled up in the kernel would escape that limit.
+/// </summary>
 public class PendingReplyTests
 {
     private const ulong Reader = 1000;

@@ -1,7 +1,8 @@
 namespace Quorate.Tests.Frontend;
 
 /// <summary>
-/// The front answers reads as fast as the client receives the replies, with a window per connection and a limit per batch.
+/// Tests read backpressure: the server answers reads only as fast as the client consumes the replies. Each connection has a read window,
+/// which limits how many reads are ready to be answered at a time, and a byte limit per batch.
 /// </summary>
 public class ReadWindowTests
 {
@@ -50,7 +51,7 @@ public class ReadWindowTests
         Assert.Equal(0, _world.Pending);
         _world.AnswerReads();
         Assert.Equal(1, _world.Pending);   // the remaining reads now fit into the window, so the write is proposed
-        Assert.False(_world.ApplyOne());   // but it is not applied until they are answered
+        Assert.False(_world.ApplyOne());   // the write is not applied until the reads before it are answered
         _world.Settle();
         Assert.Equal([.. Enumerable.Range(1, 8).Select(xid => $"{xid} Ok")], client.TakeAll());
     }
@@ -94,7 +95,8 @@ public class ReadWindowTests
             _world.Front.Stalled(told.Id);
         }
         Gets(client, 3);
-        Assert.Equal(0, _world.Front.Connections.Unanswered);   // only requests of clients that read count towards the global limit
+        // While a client is not reading its replies, its requests do not count toward the server-wide RequestsOutstanding limit.
+        Assert.Equal(0, _world.Front.Connections.Unanswered);
         _world.Drained(client);
         Assert.Equal(3, _world.Front.Connections.Unanswered);
         _world.Settle();

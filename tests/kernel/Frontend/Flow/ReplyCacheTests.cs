@@ -4,7 +4,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Large replies (kernel/docs/design/flow.md#large-replies).</summary>
+/// <summary>
+/// Tests the cache that lets clients share the encoded bytes of large getData and getChildren replies
+/// (kernel/docs/design/flow.md#large-replies).
+/// </summary>
 public class ReplyCacheTests
 {
     private static readonly OpCode[] Gets = [OpCode.GetData, OpCode.GetChildren, OpCode.GetChildren2];

@@ -4,7 +4,8 @@ using Quorate.Kernel.Frontend;
 namespace Quorate.Tests.Frontend;
 
 /// <summary>
-/// The write windows of three members under saturating load, against a model of a log with group commit. Times are in ms.
+/// Tests the write window, which limits the bulk writes that a member has proposed but not yet applied. Three members saturate a simulated
+/// log with group commit. Times are in milliseconds.
 /// </summary>
 public class WriteWindowTests
 {
@@ -46,7 +47,8 @@ public class WriteWindowTests
             Start();
         Run((isFromStart ? 8 : 40) * (flush + roundTrip), writers: 3);
         var (rate, latency) = Run(10_000, writers: 3);
-        Assert.InRange(rate * latency / LogWrites, 0.9, 1.1);   // Little's law
+        // By Little's law, rate × latency is the number of writes in flight, which should equal the log's capacity.
+        Assert.InRange(rate * latency / LogWrites, 0.9, 1.1);
     }
 
     [Fact]
@@ -79,14 +81,20 @@ public class WriteWindowTests
         Assert.True(_members[0].Window.HasRoom);
     }
 
-    /// <summary>Lets each member measure an idle log, as the handshake of a client does.</summary>
+    /// <summary>
+    /// Sends one write from each member through the idle log, so that its write window learns the baseline latency. In a real server, a
+    /// client's handshake provides this measurement.
+    /// </summary>
     private void Start()
     {
         Array.ForEach(_members, Propose);
         Run(2000, writers: 0);
     }
 
-    /// <summary>Returns the applied writes per millisecond, and their mean latency.</summary>
+    /// <summary>
+    /// Simulates <paramref name="time"/> milliseconds, in which the first <paramref name="writers"/> members write as fast as their windows
+    /// allow. Returns the applied writes per millisecond and their mean latency.
+    /// </summary>
     private (double Rate, double Latency) Run(int time, int writers)
     {
         var latencies = new List<long>();

@@ -4,7 +4,10 @@ using Quorate.Tests.StateMachine;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The order of the checks in a handshake: closed, refused or attached (kernel/docs/design/requests.md#handshake-order).</summary>
+/// <summary>
+/// Tests the order of the handshake's checks, which decides whether a client is disconnected without a reply, told that its session has
+/// expired, or given its session (kernel/docs/design/requests.md#handshake-order).
+/// </summary>
 public class HandshakeOrderTests
 {
     [Fact]
@@ -16,13 +19,16 @@ public class HandshakeOrderTests
         client.Expect();
         Assert.Equal(0, world.Server.SessionCount);
 
-        // Nor does such a connection affect the owner of the session that it names.
+        // A connect request with a too-new zxid for an existing session must not disconnect that session's current client.
         var owner = world.Client();
         world.Open().Handshake(owner.Session, owner.Password, 8000, lastZxid: long.MaxValue).SendAll().ExpectClose();
         Assert.False(owner.IsClosedByServer);
     }
 
-    /// <summary>A new term would restart all session timers.</summary>
+    /// <summary>
+    /// A forged zxid must not make the server start a new term. A new term restarts all session timers, so an attacker could keep dead
+    /// sessions alive.
+    /// </summary>
     [Theory]
     [InlineData(0u), InlineData(1u), InlineData(1000u), InlineData(1u << 20)]
     public void A_caller_without_the_password_starts_no_term_and_keeps_no_dead_session_alive(uint termsAhead)
