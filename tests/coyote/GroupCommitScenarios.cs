@@ -18,7 +18,7 @@ public class GroupCommitScenarios
     public void Nothing_is_acknowledged_before_it_is_durable() => Exploration.Holds(CommitInGroups);
 
     [Fact]
-    public void A_flush_that_is_answered_before_it_is_done_is_found() =>
+    public void Coyote_detects_a_flush_that_is_reported_complete_too_early() =>
         Exploration.Finds(Race.AnswerBeforeFlush, CommitInGroups, "not durable");
 
     private static async Task CommitInGroups()

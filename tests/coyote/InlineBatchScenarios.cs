@@ -30,26 +30,26 @@ public class InlineBatchScenarios
     public void Batches_never_overlap_and_each_input_arrives_once_and_in_order(Ending ending) => Exploration.Holds(() => Serve(ending));
 
     [Fact]
-    public void An_inline_batch_that_overlaps_the_kernel_thread_is_found() =>
+    public void Coyote_detects_an_inline_batch_that_overlaps_the_kernel_thread() =>
         Exploration.Finds(Race.InlineWhileAwake, () => Serve(Ending.Stops), "out of order");
 
     [Fact]
-    public void An_input_that_is_left_in_the_queue_is_found() =>
+    public void Coyote_detects_an_input_left_in_the_queue_after_an_inline_batch() =>
         Exploration.Finds(Race.InlineForgetsInputs, () => Serve(Ending.Stops), "Deadlock");
 
     [Fact]
-    public void A_missed_deadline_is_found() =>
+    public void Coyote_detects_a_missed_deadline_that_an_inline_batch_set() =>
         Exploration.Finds(Race.InlineForgetsDeadline, () => Serve(Ending.StopsAtNextTick), "Deadlock");
 
     [Fact]
-    public void A_batch_after_an_exception_is_found() =>
+    public void Coyote_detects_a_batch_that_runs_after_an_inline_batch_threw() =>
         Exploration.Finds(Race.BatchAfterException, () => Serve(Ending.Throws), "after the end");
 
     [Fact]
-    public void A_consumer_that_wakes_waits_for_the_inline_batch() => Exploration.Holds(WakeDuringInline);
+    public void A_woken_mailbox_consumer_waits_until_the_inline_batch_finishes() => Exploration.Holds(WakeDuringInline);
 
     [Fact]
-    public void A_consumer_that_does_not_wait_for_the_inline_batch_is_found() =>
+    public void Coyote_detects_a_consumer_that_does_not_wait_for_the_inline_batch() =>
         Exploration.Finds(Race.WakeDuringInline, WakeDuringInline, "overlap");
 
     private static async Task Serve(Ending ending)

@@ -20,10 +20,10 @@ public class MailboxScenarios
         Exploration.Finds(Race.SleepAfterLooking, PutAndTake, "Deadlock");
 
     [Fact]
-    public void Closing_under_load_releases_every_sender() => Exploration.Holds(CloseUnderLoad);
+    public void Closing_the_mailbox_under_load_unblocks_every_sender() => Exploration.Holds(CloseUnderLoad);
 
     [Fact]
-    public void Closing_without_releasing_senders_is_found() => Exploration.Finds(Race.CloseForgetsProducers, CloseUnderLoad, "Deadlock");
+    public void Coyote_detects_senders_left_blocked_on_close() => Exploration.Finds(Race.CloseForgetsProducers, CloseUnderLoad, "Deadlock");
 
     private static async Task PutAndTake()
     {

@@ -18,7 +18,7 @@ public class PolledSocketScenarios
     public void Closing_a_socket_during_a_poll_completes_its_receive_exactly_once() => Exploration.Holds(CloseDuringRound);
 
     [Fact]
-    public void A_receive_that_ends_twice_is_found() =>
+    public void Coyote_detects_a_socket_receive_that_completes_twice() =>
         Exploration.Finds(Race.ReceiveEndsAfterLooking, CloseDuringRound, nameof(InvalidOperationException));
 
     private static async Task CloseDuringRound()

@@ -14,17 +14,17 @@ namespace Quorate.Tests.Coyote;
 public class StopScenarios
 {
     [Fact]
-    public void A_stop_under_load_closes_every_connection() => Exploration.Holds(StopUnderLoad);
+    public void Shutdown_under_load_closes_every_connection() => Exploration.Holds(StopUnderLoad);
 
     [Fact]
-    public void A_stop_that_does_not_release_senders_is_found() =>
+    public void Coyote_detects_a_shutdown_that_leaves_senders_blocked() =>
         Exploration.Finds(Race.CloseForgetsProducers, StopUnderLoad, "Deadlock");
 
     [Fact]
-    public void A_throttled_connection_resumes_reading_when_it_is_released() => Exploration.Holds(HoldAndRelease);
+    public void A_paused_connection_reads_again_when_it_is_resumed() => Exploration.Holds(HoldAndRelease);
 
     [Fact]
-    public void Holding_a_connection_without_the_lock_is_found() => Exploration.Finds(Race.HoldWithoutLock, HoldAndRelease, "Deadlock");
+    public void Coyote_detects_pausing_a_socket_without_the_lock() => Exploration.Finds(Race.HoldWithoutLock, HoldAndRelease, "Deadlock");
 
     private static async Task StopUnderLoad()
     {

@@ -26,7 +26,7 @@ public class WriterScenarios
         Exploration.Finds(Race.CongestionBeforeSubtraction, WaitUntilDrained, "Deadlock");
 
     [Fact]
-    public void An_eviction_during_a_send_returns_each_byte_to_the_budget_once() => Exploration.Holds(EvictWhileSending);
+    public void Evicting_a_connection_mid_send_releases_its_output_budget_exactly_once() => Exploration.Holds(EvictWhileSending);
 
     private static async Task EvictWhileSending()
     {

@@ -13,7 +13,7 @@ namespace Quorate.Tests.Integrations;
 public sealed class AspireTests
 {
     [Fact(Timeout = 480_000)]
-    public async Task An_application_gets_an_ensemble_that_is_healthy_while_a_majority_runs()
+    public async Task AddQuorate_starts_a_cluster_that_is_healthy_only_while_a_majority_runs()
     {
         using var folder = new TempFolder();
         var builder = AppHost();
@@ -59,7 +59,7 @@ public sealed class AspireTests
     }
 
     [Fact]
-    public async Task A_published_application_gets_its_servers_from_a_parameter()
+    public async Task The_published_manifest_takes_the_connection_string_from_a_parameter()
     {
         using var folder = new TempFolder();
         var builder = AppHost("--publisher", "manifest", "--output-path", folder["manifest.json"]);

@@ -27,7 +27,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Each_name_is_a_lock_of_its_own()
+    public async Task Lock_names_that_differ_in_case_or_special_characters_do_not_collide()
     {
         var held = new List<IDistributedSynchronizationHandle>();
         foreach (var name in (string[])["a", "A", "a/b", "a%2Fb", "", ".", "..", "%", "%.", "\0", "锁🔒"])
@@ -54,7 +54,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
     }
 
     [Fact]
-    public Task Synchronous_calls_return_on_a_scheduler_with_a_single_thread() => Task.Factory.StartNew(
+    public Task Synchronous_lock_calls_do_not_deadlock_on_a_single_threaded_scheduler() => Task.Factory.StartNew(
         () =>
         {
             var slots = _locks.CreateSemaphore("x", 2);
@@ -117,7 +117,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_handle_without_a_connection_is_lost_at_the_fence_and_the_lock_works_in_the_next_session()
+    public async Task A_disconnected_holder_sees_HandleLostToken_before_its_session_expires_and_can_reacquire_later()
     {
         var printer = _locks.CreateLock("printer");
         var handle = (QuorateSynchronizationHandle)await printer.AcquireAsync(null, Cancel);

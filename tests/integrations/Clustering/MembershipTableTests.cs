@@ -27,7 +27,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_row_keeps_all_fields_across_sessions()
+    public async Task A_silo_row_is_read_back_with_all_fields_after_the_session_expires()
     {
         var silo = Silo(1);
         silo.AddSuspector(Silo(2).SiloAddress, Start.AddTicks(7));
@@ -39,7 +39,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_change_needs_the_current_etags_and_a_heartbeat_changes_none()
+    public async Task Row_writes_require_current_etags_and_UpdateIAmAlive_leaves_the_etags_unchanged()
     {
         var stale = await Next();
         await Insert(Silo(1));
@@ -77,7 +77,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_read_through_a_member_that_is_behind_has_all_confirmed_changes()
+    public async Task ReadAll_through_a_lagging_follower_sees_all_acknowledged_writes()
     {
         using var trio = MemoryEnsemble.Start(new() { Time = new ManualTime(Start) }, members: 3);
         trio.Advance(TimeSpan.FromSeconds(10));
@@ -101,7 +101,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_cleanup_deletes_only_silos_that_have_been_dead_for_long()
+    public async Task CleanupDefunctSiloEntries_deletes_only_silos_that_died_before_the_cutoff()
     {
         var (justDeclared, justAlive) = (Silo(3, SiloStatus.Dead), Silo(4, SiloStatus.Dead));
         justDeclared.AddSuspector(Silo(1).SiloAddress, Start.AddDays(1));

@@ -27,7 +27,7 @@ public sealed class LocatedGrain(ILocalSiloDetails silo) : Grain, ILocatedGrain
 public sealed class SiloTests
 {
     [Fact]
-    public async Task A_cluster_loses_a_member_and_a_silo_and_moves_its_grains()
+    public async Task Grains_move_to_the_surviving_silo_after_a_silo_and_the_Quorate_leader_crash()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         using var survivor = await StartSilo(new(ensemble));

@@ -77,7 +77,7 @@ public sealed class BalancingTests
     }
 
     [Fact]
-    public async Task Short_timeouts_eject_an_instance_that_hangs()
+    public async Task A_hanging_instance_is_ejected_even_if_callers_use_very_short_timeouts()
     {
         await using var world = InManualTime();
         var (timeout, hanging) = ((CancellationTokenSource?)null, 0);
@@ -99,7 +99,7 @@ public sealed class BalancingTests
     [Theory]
     [InlineData("POST")]
     [InlineData("PATCH")]
-    public async Task A_call_without_content_is_not_repeated_when_its_instance_crashes(string method)
+    public async Task A_POST_or_PATCH_without_a_body_is_not_retried_when_the_instance_crashes(string method)
     {
         await using var world = InManualTime();
         var received = 0;
@@ -126,7 +126,7 @@ public sealed class BalancingTests
     }
 
     [Fact]
-    public async Task A_hanging_instance_is_ejected_and_probing_it_again_fails_no_call()
+    public async Task A_hanging_instance_is_ejected_and_later_probed_without_failing_application_calls()
     {
         await using var world = InManualTime();
         var (recovered, hanging) = (new TaskCompletionSource(), 0);
@@ -178,7 +178,7 @@ public sealed class BalancingTests
     }
 
     [Fact]
-    public async Task Errors_eject_an_instance_but_never_all()
+    public async Task HTTP_5xx_responses_eject_an_instance_but_calls_are_still_sent_if_all_instances_fail()
     {
         await using var world = InManualTime();
         var (failures, isDown) = (0, false);
@@ -196,7 +196,7 @@ public sealed class BalancingTests
     }
 
     [Fact]
-    public async Task A_call_that_an_instance_has_received_is_not_repeated()
+    public async Task A_POST_that_reached_an_instance_is_not_retried()
     {
         await using var world = InManualTime();
         var received = 0;
@@ -217,7 +217,7 @@ public sealed class BalancingTests
     }
 
     [Fact]
-    public async Task A_caller_prefers_its_zone_and_says_when_no_instance_is_left()
+    public async Task Calls_prefer_the_local_zone_and_the_error_names_the_service_if_no_instance_is_reachable()
     {
         await using var world = InManualTime();
         var near = await world.Instance("near", static builder => builder.Services.AddQuorateServiceInstance("orders", zone: "west"));

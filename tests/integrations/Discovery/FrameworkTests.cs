@@ -18,7 +18,7 @@ public sealed class FrameworkTests
     [InlineData(false, "https")]
     [InlineData(false, "http")]
     [InlineData(false, "https,http")]
-    public async Task Schemes_and_named_endpoints_resolve_as_from_the_configuration(bool allowsAll, string allowed)
+    public async Task Endpoints_resolve_the_same_from_the_registry_as_from_configuration(bool allowsAll, string allowed)
     {
         (string Service, int Instance, string Name, string Uri)[] endpoints =
         [
@@ -64,7 +64,7 @@ public sealed class FrameworkTests
     }
 
     [Fact]
-    public async Task The_configuration_overrides_the_registry()
+    public async Task An_endpoint_in_app_configuration_overrides_the_service_registry()
     {
         await using var world = new Deployment();
         var local = await world.Instance("local", static _ => { });
@@ -112,7 +112,7 @@ public sealed class FrameworkTests
     }
 
     [Fact]
-    public async Task YARP_forwards_to_the_instances_that_work()
+    public async Task YARP_forwards_requests_only_to_live_service_instances()
     {
         await using var world = new Deployment();
         await world.Instance("a");

@@ -13,7 +13,7 @@ namespace Quorate.Tests.Integrations.Discovery;
 public sealed class OutageTests
 {
     [Fact]
-    public async Task New_handlers_and_providers_use_the_last_known_instances()
+    public async Task New_HTTP_clients_use_the_last_known_instances_while_the_cluster_is_down()
     {
         await using var world = new Deployment();
         await world.Instance("a");
@@ -37,7 +37,7 @@ public sealed class OutageTests
     }
 
     [Fact]
-    public async Task A_name_with_a_dot_is_a_service_only_for_callers_that_list_it()
+    public async Task A_dotted_host_name_resolves_through_the_registry_only_if_listed_in_the_Services_option()
     {
         await using var world = new Deployment();
         await world.Instance("a", static builder => builder.Services.AddQuorateServiceInstance("shop.example"));
@@ -50,7 +50,7 @@ public sealed class OutageTests
     }
 
     [Fact]
-    public async Task A_caller_starts_during_an_outage_from_its_last_list()
+    public async Task An_application_that_starts_during_an_outage_uses_the_instance_list_cached_on_disk()
     {
         using var folder = new TempFolder();
         await using var world = new Deployment();
@@ -104,7 +104,7 @@ public sealed class OutageTests
     }
 
     [Fact]
-    public async Task A_service_whose_first_list_was_refused_is_looked_up_again()
+    public async Task Discovery_retries_listing_a_services_instances_after_an_ACL_denied_the_first_attempt()
     {
         await using var world = new Deployment();
         await Sees(await world.Instance("a"), static view => view.Instances.Count == 1);

@@ -39,7 +39,7 @@ public sealed class RegistrationTests
     }
 
     [Fact]
-    public async Task An_instance_that_stops_leaves_the_registry_and_answers_until_the_drain_is_over()
+    public async Task A_stopping_instance_deregisters_and_keeps_serving_during_the_drain_time()
     {
         await using var world = new Deployment();
         var instance = await world.Instance("a", static builder =>

@@ -22,7 +22,7 @@ public sealed class FencingInterceptorTests(Databases databases)
     ];
 
     [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]
-    public async Task Writes_need_the_highest_token_and_a_transaction(string kind)
+    public async Task EF_Core_writes_require_a_current_fencing_token_and_a_transaction(string kind)
     {
         var database = await databases.Create(kind);
         Assert.Null(await Run(database, null, false, static ledger => ledger.Database.EnsureCreatedAsync(Cancel)));
@@ -46,7 +46,7 @@ public sealed class FencingInterceptorTests(Databases databases)
     }
 
     [Fact]
-    public async Task A_query_is_guarded_only_in_a_transaction_with_a_token()
+    public async Task EF_Core_queries_are_fenced_only_inside_a_transaction_that_has_a_token()
     {
         var database = await databases.Create(Databases.Sqlite);
         Assert.Null(await Run(database, 9, true, Query));

@@ -13,7 +13,7 @@ namespace Quorate.Tests.Integrations.Fencing;
 public sealed class HttpFencingTests(Databases databases)
 {
     [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]
-    public async Task A_stale_request_is_refused_after_a_restart_and_told_why(string kind)
+    public async Task A_stale_fencing_token_gets_409_with_details_even_after_the_service_restarts(string kind)
     {
         var database = await databases.Create(kind, hasFences: false);
         await using (var earlier = await Receiver.Start(database))
@@ -51,7 +51,7 @@ public sealed class HttpFencingTests(Databases databases)
     }
 
     [Fact]
-    public async Task The_successor_waits_for_a_request_that_runs_on_another_instance()
+    public async Task A_request_with_a_higher_token_waits_for_a_running_request_on_another_instance()
     {
         var database = await databases.Create(Databases.PostgreSql);
         await using Receiver first = await Receiver.Start(database), second = await Receiver.Start(database);
@@ -83,7 +83,7 @@ public sealed class HttpFencingTests(Databases databases)
     }
 
     [Fact]
-    public async Task A_request_that_loses_its_database_lock_keeps_its_token_recorded_and_is_fenced_by_its_SQL_guard()
+    public async Task SQL_fencing_still_rejects_a_stale_request_whose_HTTP_middleware_lost_its_database_lock()
     {
         var database = await databases.Create(Databases.PostgreSql);
         await using Receiver first = await Receiver.Start(database), second = await Receiver.Start(database);
@@ -111,7 +111,7 @@ public sealed class HttpFencingTests(Databases databases)
     }
 
     [Fact]
-    public async Task Groups_and_controllers_are_fenced_and_the_innermost_resource_counts()
+    public async Task RequireFencingToken_covers_route_groups_and_controllers_and_the_innermost_setting_wins()
     {
         await using var receiver = await Receiver.Start(await databases.Create(Databases.Sqlite), static app =>
         {
@@ -140,7 +140,7 @@ public sealed class HttpFencingTests(Databases databases)
     }
 
     [Fact]
-    public async Task Work_of_an_earlier_leadership_keeps_its_token()
+    public async Task A_task_keeps_the_token_of_its_original_FencingScope_after_a_newer_scope_begins()
     {
         var resumed = new TaskCompletionSource();
         Task<(string?, long?)> leftOver;

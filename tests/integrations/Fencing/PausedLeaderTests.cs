@@ -12,7 +12,7 @@ public sealed class PausedLeaderTests(Databases databases)
     private const string Accepted = "database accepts, service accepts";
 
     [Fact]
-    public async Task A_leader_that_wakes_up_from_SIGSTOP_is_refused_while_its_successor_continues()
+    public async Task Writes_of_a_stale_leader_resumed_after_SIGSTOP_are_rejected_while_its_successors_succeed()
     {
         var database = await databases.Create(Databases.PostgreSql);
         await using var service = await Receiver.Start(await databases.Create(Databases.Sqlite));

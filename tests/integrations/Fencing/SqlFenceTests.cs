@@ -16,7 +16,7 @@ public sealed class SqlFenceTests(Databases databases)
         new([IsolationLevel.ReadCommitted, IsolationLevel.RepeatableRead, IsolationLevel.Serializable], [false, true]);
 
     [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]
-    public async Task Only_a_lower_token_of_the_same_resource_is_refused(string kind)
+    public async Task A_write_is_rejected_only_if_its_resource_has_seen_a_higher_token(string kind)
     {
         var database = await databases.Create(kind);
         await database.Write(Old, "a");
@@ -29,7 +29,7 @@ public sealed class SqlFenceTests(Databases databases)
     }
 
     [Theory, InlineData(Databases.PostgreSql, false), InlineData(Databases.PostgreSql, true), InlineData(Databases.Sqlite, true)]
-    public async Task A_refused_transaction_can_neither_commit_nor_be_guarded_again(string kind, bool isAsync)
+    public async Task A_transaction_with_a_stale_token_cannot_commit_or_retry_GuardAsync(string kind, bool isAsync)
     {
         var database = await databases.Create(kind);
         await database.Write(New, "new");
@@ -46,15 +46,15 @@ public sealed class SqlFenceTests(Databases databases)
     }
 
     [Theory, MemberData(nameof(Races))]
-    public async Task The_successor_waits_for_a_running_transaction_and_never_reads_an_older_snapshot(IsolationLevel level, bool hasRow) =>
+    public async Task A_higher_token_waits_for_a_running_transaction_and_never_uses_a_stale_snapshot(IsolationLevel level, bool hasRow) =>
         Assert.Equal(level == IsolationLevel.ReadCommitted ? "passes" : "retries", await Race(level, hasRow, Old, New));
 
     [Theory, MemberData(nameof(Races))]
-    public async Task A_stale_leader_does_not_pass_while_its_successor_commits(IsolationLevel level, bool hasRow) =>
+    public async Task A_stale_token_fails_when_it_races_with_the_commit_of_a_higher_token(IsolationLevel level, bool hasRow) =>
         Assert.Equal(level == IsolationLevel.ReadCommitted ? "is refused" : "retries", await Race(level, hasRow, New, Old));
 
     [Fact]
-    public async Task A_timeout_of_PostgreSQL_ends_the_transaction_of_a_paused_leader()
+    public async Task The_PostgreSQL_idle_timeout_aborts_the_transaction_of_a_paused_leader()
     {
         var database = await databases.Create(Databases.PostgreSql);
         await using var connection = await database.Open();
@@ -69,7 +69,7 @@ public sealed class SqlFenceTests(Databases databases)
     [Theory]
     [InlineData("0", null, "10s"), InlineData("1h", null, "10s"), InlineData("9s", null, "9s")]
     [InlineData("0", 120_000, "2min"), InlineData("0", -1, "0"), InlineData("1h", -1, "1h")]
-    public async Task The_guard_limits_the_idle_time_of_its_transaction_only(string ofConnection, int? milliseconds, string expected)
+    public async Task GuardAsync_sets_an_idle_timeout_for_its_transaction_only(string ofConnection, int? milliseconds, string expected)
     {
         var database = await databases.Create(Databases.PostgreSql);
         var fence = milliseconds is { } limit ? database.Fence.WithIdleTimeout(TimeSpan.FromMilliseconds(limit)) : database.Fence;
@@ -90,7 +90,7 @@ public sealed class SqlFenceTests(Databases databases)
     }
 
     [Fact]
-    public async Task Two_programs_create_the_table_at_the_same_time()
+    public async Task CreateTableAsync_succeeds_when_another_connection_creates_the_table_concurrently()
     {
         var database = await databases.Create(Databases.PostgreSql, hasFences: false);
         await using DbConnection first = await database.Open(), second = await database.Open();

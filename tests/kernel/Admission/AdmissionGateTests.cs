@@ -33,7 +33,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void A_handshake_that_has_begun_goes_first_unless_it_comes_byte_by_byte()
+    public void A_TLS_handshake_in_progress_has_priority_only_for_a_limited_number_of_steps()
     {
         var callers = Call(2, tls: true);
         while (_running.Peek() == callers[0] && callers[0].Steps < 100)
@@ -45,7 +45,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void Clients_that_have_left_get_no_step_and_are_dismissed_while_they_wait()
+    public void Clients_that_disconnect_while_queued_are_dropped_without_being_processed()
     {
         var callers = Call(5);
         callers[1].IsGone = true;
@@ -71,7 +71,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void An_address_leaves_one_worker_to_others_and_TLS_leaves_one_to_plain_connections()
+    public void One_address_cannot_occupy_all_TLS_workers_and_TLS_cannot_block_plaintext_connections()
     {
         _gate = new(Usual with { TlsWorkers = 3 });
         Caller[] firsts = [.. Call(3, Stranger, tls: true)[..2], Call(2, tls: true)[0], Call(2)[0]];
@@ -79,7 +79,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void Timeouts_count_neither_the_wait_for_a_turn_nor_a_pause_of_the_server()
+    public void Handshake_timeouts_exclude_time_spent_queued_and_server_pauses()
     {
         var silent = Enter(Stranger);
         var callers = Call(2, tls: true);
@@ -91,7 +91,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void Stalled_handshakes_lose_their_slot_to_another_address_immediately_and_to_their_own_after_a_delay()
+    public void A_stalled_TLS_handshake_is_evicted_immediately_for_another_address_and_after_a_delay_for_the_same_address()
     {
         Enter(Stranger);   // This connection sends nothing, so it takes no TLS handshake slot.
         var stalled = Call(Slots + 1, Stranger, tls: true);
@@ -115,7 +115,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void A_server_that_answers_nobody_gets_one_window_and_then_one_connection_a_second()
+    public void While_the_server_is_unresponsive_the_gate_admits_32_connections_and_then_one_per_second()
     {
         Call(100);
         Assert.Equal(32, OpenAll().Count);
@@ -125,7 +125,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(1, 1), InlineData(1, 5), InlineData(500, 1)]
-    public void The_window_keeps_the_server_busy_and_its_queue_short(int latencyMs, int workMs)
+    public void The_admission_window_keeps_the_server_busy_without_building_a_long_queue(int latencyMs, int workMs)
     {
         const int Clients = 10_000;
         var (latency, work) = (TimeSpan.FromMilliseconds(latencyMs), TimeSpan.FromMilliseconds(workMs));
@@ -149,7 +149,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(1, false), InlineData(10, true)]
-    public void Accepting_is_paced_only_while_it_takes_CPU_time_from_a_standing_queue(int acceptMs, bool isPaced)
+    public void Accepts_are_rate_limited_only_while_they_take_CPU_time_from_queued_connections(int acceptMs, bool isPaced)
     {
         List<Caller> callers = [];
         for (var tick = 0; tick < 5; tick++)
@@ -171,7 +171,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(null, true), InlineData(Stranger, false)]
-    public void A_long_queue_paces_accepting_only_if_it_has_many_addresses(ulong? address, bool isPaced)
+    public void A_long_admission_queue_rate_limits_accepts_only_if_it_spans_many_addresses(ulong? address, bool isPaced)
     {
         Call(2000, address, tls: true);
         Wait(seconds: 2);
@@ -180,7 +180,7 @@ public sealed class AdmissionGateTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void Abandoned_connections_pace_accepting_only_while_the_listen_backlog_never_empties(bool wasBacklogEmpty)
+    public void Abandoned_connections_rate_limit_accepts_only_while_the_listen_backlog_never_empties(bool wasBacklogEmpty)
     {
         Abandon(perTick: 400, wasBacklogEmpty);
         Assert.Equal(!wasBacklogEmpty, _gate.IsOverloaded);
@@ -199,7 +199,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void Accepting_stays_paced_while_a_shortened_listen_backlog_hides_a_connection_storm()
+    public void Accepts_stay_rate_limited_during_a_connection_storm_after_the_listen_backlog_is_reduced()
     {
         const int Capacity = 100, WholeBacklog = 4096;
         var pacer = new AcceptPacer();
@@ -228,7 +228,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void After_any_events_the_gate_becomes_idle_and_recovers_its_full_window() =>
+    public void After_random_events_the_admission_gate_becomes_idle_and_regains_its_full_capacity() =>
         Gen.Select(Gen.Int[0, 8], Gen.Int[0, 100]).Array[0, 300].Sample(static events => new AdmissionGateTests().Survive(events));
 
     private void Survive((int Kind, int Number)[] events)

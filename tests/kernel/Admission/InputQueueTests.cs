@@ -20,7 +20,7 @@ public sealed class InputQueueTests
     }
 
     [Fact]
-    public void Each_kind_keeps_its_order_and_only_the_oldest_input_counts_as_taken_in_order() => Gen.Int[0, 3].Array.Sample(static steps =>
+    public void Inputs_are_FIFO_per_priority_and_TakenInOrder_excludes_those_that_overtook() => Gen.Int[0, 3].Array.Sample(static steps =>
     {
         var queue = new InputQueue<(long Position, bool IsMember)>();
         List<(long Position, bool IsMember)> waiting = [];

@@ -57,7 +57,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void The_connection_with_the_most_memory_is_closed_when_the_reserve_is_used_up_and_keeps_its_session()
+    public void Exhausting_client_memory_closes_the_connection_that_uses_the_most_but_keeps_its_session()
     {
         var world = SoloWorld.Serving(limits: Small);
         var (smaller, largest) = (new Watcher(world, 0), new Watcher(world, 1));
@@ -88,7 +88,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void Among_connections_with_few_watches_a_new_session_is_refused_and_nobody_is_closed()
+    public void When_light_clients_exhaust_client_memory_new_sessions_are_rejected_and_no_client_is_evicted()
     {
         var world = SoloWorld.Serving(limits: Small);
         var watchers = Enumerable.Range(0, 100).Select(i => new Watcher(world, i)).ToList();
@@ -103,7 +103,7 @@ public class ClientBudgetTests
 
     [Theory]
     [InlineData(0), InlineData(200)]
-    public void Among_equal_clients_growth_is_refused_and_everything_else_continues(int idleClients)
+    public void When_equally_heavy_watchers_fill_memory_their_new_watches_fail_but_no_client_is_evicted(int idleClients)
     {
         var world = SoloWorld.Serving(limits: Small);
         for (var i = 0; i < idleClients; i++)
@@ -128,7 +128,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void A_refused_session_returns_when_there_is_room_for_its_watches_on_shared_paths()
+    public void A_session_rejected_for_lack_of_memory_can_reconnect_once_its_watches_on_shared_paths_fit()
     {
         var world = SoloWorld.Serving(limits: Small);
         var watchers = Enumerable.Range(0, 20).Select(_ => new Watcher(world, number: 0)).ToList();
@@ -156,7 +156,7 @@ public class ClientBudgetTests
     }
 
     [Fact]
-    public void A_list_that_can_never_fit_is_refused_without_waiting_for_memory()
+    public void A_child_list_too_large_for_the_memory_budget_is_rejected_immediately()
     {
         var world = WithLargeZnode();
         var lister = world.Client();
@@ -171,7 +171,7 @@ public class ClientBudgetTests
     /// evicted clients try to reconnect.
     /// </summary>
     [Fact]
-    public void No_open_connection_lacks_a_watch_and_no_client_is_closed_again_and_again() =>
+    public void Under_memory_pressure_open_connections_keep_all_watches_and_evictions_do_not_loop() =>
         Gen.Select(Gen.Int[0, 5], Gen.Int[1, 200], Gen.Bool).Array[1, 10].Sample(static steps =>
         {
             var world = SoloWorld.Serving(limits: Small);
@@ -194,7 +194,7 @@ public class ClientBudgetTests
         }, iter: 40);
 
     [Fact]
-    public void Large_reads_wait_in_their_order_until_replies_are_read_and_nothing_else_waits()
+    public void When_unread_replies_fill_memory_large_reads_wait_in_FIFO_order_without_blocking_other_clients()
     {
         var world = WithLargeZnode();
         var (first, second, other) = (world.Client(), world.Client(), world.Client());
@@ -257,7 +257,7 @@ public class ClientBudgetTests
     [Theory]
     [InlineData(8, "children 0")]
     [InlineData(3, "children SystemError")]
-    public void A_long_list_is_answered_if_it_fits_into_the_budget_twice(int megabytes, string reply)
+    public void GetChildren_succeeds_only_if_the_memory_budget_holds_twice_the_reply_size(int megabytes, string reply)
     {
         var client = SoloWorld.Serving(limits: Small with { ClientBytes = megabytes * Megabyte }).Client();
         client.Create("/d");

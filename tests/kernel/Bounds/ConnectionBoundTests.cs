@@ -12,7 +12,7 @@ public class ConnectionBoundTests
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
     [Fact]
-    public void FrameBytes_closes_the_connection_for_a_longer_frame()
+    public void A_frame_longer_than_FrameBytes_closes_the_connection()
     {
         var limits = Base with { FrameBytes = 2000 };
         using var ensemble = MemoryEnsemble.Start(new() { Limits = limits, Time = new ManualTime(DateTimeOffset.UnixEpoch) });
@@ -31,7 +31,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void Connections_refuses_further_connections_until_one_closes()
+    public void At_the_connection_limit_new_connections_are_rejected_until_one_closes()
     {
         var world = SoloWorld.Serving(limits: Base with { Connections = 2 });
         var (first, second, third) = (world.Client(), world.Client(), world.Open());
@@ -42,7 +42,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void RequestsPerConnection_throttles_the_connection_until_half_are_answered()
+    public void Reaching_RequestsPerConnection_throttles_the_connection_until_its_requests_drain()
     {
         var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 4 });
         var (client, other) = (world.Client(), world.Client());
@@ -61,7 +61,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void RequestBytesPerConnection_throttles_the_connection_until_half_are_answered()
+    public void Reaching_RequestBytesPerConnection_throttles_the_connection_until_its_requests_drain()
     {
         var world = SoloWorld.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
         var client = world.Client();
@@ -106,7 +106,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void RequestsOutstanding_throttles_active_connections_until_half_are_answered()
+    public void Reaching_RequestsOutstanding_throttles_sending_connections_until_requests_drain()
     {
         var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
         var (quiet, a, b, c) = (world.Client(), world.Client(), world.Client(), world.Client());
@@ -128,7 +128,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void RequestsOutstanding_releases_connections_when_a_busy_one_closes()
+    public void Connections_throttled_by_RequestsOutstanding_resume_when_a_busy_connection_closes()
     {
         var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
         var (leaving, remaining) = (world.Client(), world.Client());
@@ -141,7 +141,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void AnswerBytesPerBatch_defers_reads_to_the_next_batch_or_until_the_client_reads()
+    public void Reads_are_deferred_beyond_AnswerBytesPerBatch_and_while_the_client_is_stalled()
     {
         var world = SoloWorld.Serving(limits: Base with { AnswerBytesPerBatch = 3000 });
         var (greedy, other) = (world.Client(), world.Client());
@@ -177,7 +177,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void WatchesPerConnection_closes_the_connection_and_keeps_its_session()
+    public void Exceeding_WatchesPerConnection_closes_the_connection_but_keeps_its_session()
     {
         var world = SoloWorld.Serving(limits: Base with { WatchesPerConnection = 3 });
         var client = world.Client();
@@ -192,7 +192,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void IdentityBytes_makes_further_auth_packets_fail()
+    public void An_auth_packet_that_exceeds_IdentityBytes_fails_and_closes_the_connection()
     {
         var world = SoloWorld.Serving(limits: Base with { IdentityBytes = 500 });
         var client = world.Client();
@@ -206,7 +206,7 @@ public class ConnectionBoundTests
     }
 
     [Fact]
-    public void IdentityBytes_includes_identities_that_the_host_has_verified()
+    public void TLS_certificate_identities_count_toward_the_IdentityBytes_limit()
     {
         var world = SoloWorld.Serving(limits: Base with { FrameBytes = 1024, IdentityBytes = 500, LogRingBytes = 4096 });
         world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[600])).ExpectClose();

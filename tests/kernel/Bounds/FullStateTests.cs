@@ -93,7 +93,7 @@ public class FullStateTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void At_a_limit_growth_is_refused_and_reads_deletes_and_heartbeats_continue(string name)
+    public void At_a_state_size_limit_growth_is_rejected_but_reads_deletes_and_pings_succeed(string name)
     {
         var limit = Cases[name];
         var world = SoloWorld.Serving(limits: limit.Limits);

@@ -82,7 +82,7 @@ public class GreedyConnectionTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_greedy_connection_is_closed_and_reads_deletes_and_heartbeats_of_others_continue(string name)
+    public void A_connection_that_exceeds_a_limit_is_closed_without_affecting_other_clients(string name)
     {
         var limit = Cases[name];
         var world = SoloWorld.Serving(limits: limit.Limits);

@@ -15,7 +15,7 @@ public class LogBoundTests
 
     [Theory]
     [MemberData(nameof(Bounds))]
-    public void A_full_log_delays_writes_and_nothing_else(string bound, Limits limits)
+    public void A_full_log_buffer_delays_writes_but_not_reads_or_pings(string bound, Limits limits)
     {
         var world = SoloWorld.Serving(limits: limits);
         var writers = new[] { world.Client(timeout: 4000), world.Client(timeout: 4000), world.Client(timeout: 4000) };
@@ -122,7 +122,7 @@ public class LogBoundTests
     }
 
     [Fact]
-    public void SnapshotBytesInFlight_makes_the_cursor_wait_for_the_disk()
+    public void Snapshot_writing_waits_for_the_disk_when_it_reaches_SnapshotBytesInFlight()
     {
         const int InFlight = 200_000, Chunk = 64 << 10;
         var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, SnapshotBytesInFlight = InFlight });
@@ -181,7 +181,7 @@ public class LogBoundTests
     }
 
     [Fact]
-    public void The_shortest_session_must_last_for_six_heartbeats()
+    public void A_MinSessionTimeout_below_six_heartbeat_intervals_is_rejected_at_startup()
     {
         var shortest = 6 * new Settings().HeartbeatInterval;
         SoloWorld.Serving(new() { MinSessionTimeout = shortest });

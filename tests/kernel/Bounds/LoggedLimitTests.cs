@@ -12,7 +12,7 @@ public class LoggedLimitTests
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
     [Fact]
-    public void A_list_that_is_too_long_is_logged_once_for_each_connection()
+    public void Exceeding_maxListBytes_is_logged_once_per_connection()
     {
         var world = SoloWorld.Serving(limits: Base with { ListBytes = 100 });
         var (owner, other) = (world.Client(), world.Client());
@@ -34,7 +34,7 @@ public class LoggedLimitTests
     }
 
     [Fact]
-    public void A_limit_is_logged_for_the_request_that_it_refuses_and_for_no_later_one()
+    public void An_exceeded_limit_is_not_logged_again_when_a_later_request_fails_for_another_reason()
     {
         var world = SoloWorld.Serving(limits: Base with { DataBytes = 1000 });
         var (refused, other) = (world.Client(), world.Client());

@@ -22,7 +22,7 @@ public class ReserveTests
     public static MatrixTheoryData<string, int> Leaks => new(Small.Keys, [Persistent, Ephemeral, Container]);
 
     [Theory, MemberData(nameof(Leaks))]
-    public void After_a_leak_a_new_session_can_create_and_update_an_ephemeral(string key, int leaked)
+    public void After_one_client_fills_the_tree_another_can_still_create_and_update_an_ephemeral(string key, int leaked)
     {
         var world = SoloWorld.Serving(limits: Small[key]);
         Fill(world, "/leak", leaked);
@@ -38,7 +38,7 @@ public class ReserveTests
     }
 
     [Fact]
-    public void The_reserve_ends_at_the_limit_and_a_new_session_can_still_delete()
+    public void Containers_and_ephemerals_use_reserved_capacity_only_up_to_the_znode_limit_and_deletes_still_work()
     {
         var world = SoloWorld.Serving(limits: new() { Znodes = 320 });
         Fill(world, "/leak", Persistent);

@@ -20,7 +20,7 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     /// of workloads.
     /// </summary>
     [Fact]
-    public void No_history_holds_more_memory_than_the_limits_allow()
+    public void Random_workloads_retain_no_more_memory_than_the_limits_allow()
     {
         var histories = int.TryParse(Environment.GetEnvironmentVariable("QUORATE_HISTORIES"), out var wanted) ? wanted : 4;
         var shares = new List<(double Share, string Memory, string Phases)>();
@@ -75,11 +75,11 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     [Theory]
     [InlineData(PhaseKind.EphemeralNames, PhaseKind.CloseInSnapshot)]
     [InlineData(PhaseKind.Data, PhaseKind.FailingMultiInSnapshot)]
-    internal void A_small_request_does_not_copy_all_data_into_a_snapshot(PhaseKind fill, PhaseKind change) =>
+    internal void Closing_a_session_or_failing_a_multi_during_a_snapshot_uses_bounded_memory(PhaseKind fill, PhaseKind change) =>
         new MemoryHistory().Run(new(fill, 60_000), new(change), new(PhaseKind.Restart));
 
     [Fact]
-    public void A_snapshot_gives_back_the_memory_of_many_postponed_ephemerals() => new MemoryHistory().Run(
+    public void Deleting_many_ephemerals_during_a_snapshot_retains_no_excess_memory() => new MemoryHistory().Run(
         new(PhaseKind.Acls, 30721), new(PhaseKind.UnreadRequests, 7), new(PhaseKind.Thin, KeptEach: 32769),
         new(PhaseKind.EphemeralNames, 3), new(PhaseKind.Resize, 10241, KeptEach: 353), new(PhaseKind.EphemeralNames, 13313),
         new(PhaseKind.ReadBurst), new(PhaseKind.CloseInSnapshot));
@@ -89,7 +89,7 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     [InlineData(PhaseKind.ReadBurst)]
     [InlineData(PhaseKind.EventBurst)]
     [InlineData(PhaseKind.LongReads)]
-    internal void A_burst_of_many_clients_takes_no_memory_beyond_the_bounds(PhaseKind burst) =>
+    internal void A_burst_from_many_clients_stays_within_the_memory_limits(PhaseKind burst) =>
         new MemoryHistory().Run(new(PhaseKind.Names, 30_000), new(PhaseKind.Thin, KeptEach: 8), new(burst, 65_000));
 
     [Fact]
@@ -115,7 +115,7 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_end_of_a_session_copies_no_paths()
+    public void Expiring_a_session_does_not_allocate_copies_of_its_ephemeral_paths()
     {
         var driver = new MachineDriver();
         var session = driver.OpenSession();
@@ -159,7 +159,7 @@ public class RetainedMemoryTests(ITestOutputHelper output)
     [InlineData(96)]
     [InlineData(768)]
     [InlineData(64_000)]
-    public void Both_default_budgets_fit_into_the_heap_when_they_are_full(long mebibytes)
+    public void The_default_state_and_client_memory_budgets_together_fit_in_the_heap(long mebibytes)
     {
         const int SessionBytes = 200, RuntimeBytes = 20 << 20;
         var limits = MemoryBudgets.Apply(new(), mebibytes << 20);

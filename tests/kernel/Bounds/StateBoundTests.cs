@@ -13,7 +13,7 @@ public class StateBoundTests
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
     [Fact]
-    public void Sessions_refuses_new_sessions_until_one_ends()
+    public void At_the_session_limit_new_sessions_are_rejected_until_one_closes()
     {
         var world = SoloWorld.Serving(limits: Base with { Sessions = 2 });
         var (first, _) = (world.Client(), world.Client());
@@ -25,7 +25,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void EphemeralsPerSession_refuses_further_creates_of_that_session()
+    public void The_EphemeralsPerSession_limit_rejects_only_further_ephemerals_of_the_same_session()
     {
         var world = SoloWorld.Serving(limits: Base with { EphemeralsPerSession = 2 });
         var (client, other) = (world.Client(), world.Client());
@@ -50,7 +50,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void DataBytes_rejects_writes_that_need_more_memory()
+    public void Writes_that_would_exceed_the_DataBytes_limit_are_rejected()
     {
         var world = SoloWorld.Serving(limits: Base with { DataBytes = 1000 });
         var client = world.Client();
@@ -61,7 +61,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void MultiOperations_makes_a_longer_multi_malformed()
+    public void A_multi_with_too_many_operations_fails_with_MarshallingError()
     {
         var world = SoloWorld.Serving(limits: Base with { MultiOperations = 3 });
         var client = world.Client();
@@ -72,7 +72,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void By_default_a_multi_has_as_many_operations_as_fit_into_a_frame()
+    public void By_default_only_the_frame_size_limits_the_number_of_operations_in_a_multi()
     {
         var world = SoloWorld.Serving(limits: Base);
         var client = world.Client();
@@ -85,7 +85,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void PathLevels_refuses_deeper_creates()
+    public void Creating_a_znode_deeper_than_the_PathDepth_limit_is_rejected()
     {
         var world = SoloWorld.Serving(limits: Base with { PathDepth = 9 });
         var client = world.Client();
@@ -96,7 +96,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void AclEntries_refuses_longer_lists()
+    public void An_ACL_with_more_entries_than_the_AclEntries_limit_is_rejected()
     {
         var world = SoloWorld.Serving(limits: Base with { AclEntries = 10 });
         var client = world.Client();
@@ -106,7 +106,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void BytesPerAcl_refuses_larger_lists()
+    public void An_ACL_larger_than_the_BytesPerAcl_limit_is_rejected()
     {
         const string shortId = "u:1", longId = "u:12345678901234567890";
         var world = SoloWorld.Serving(limits: Base with { BytesPerAcl = 64 });
@@ -124,7 +124,7 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void StateBytes_rejects_new_ACLs_and_accepts_ACLs_that_are_already_stored()
+    public void At_the_StateBytes_limit_new_ACLs_are_rejected_but_stored_ACLs_can_be_reused()
     {
         var world = SoloWorld.Serving(limits: Base with { StateBytes = 4500 });
         var client = world.Client();
@@ -204,7 +204,7 @@ public class StateBoundTests
     /// A watcher gets all notifications of a transaction in a single reply effect, which keeps the server's effects buffer small.
     /// </summary>
     [Fact]
-    public void Notifications_of_one_transaction_are_one_reply_for_each_watcher()
+    public void Notifications_of_one_transaction_are_batched_into_one_send_per_watcher()
     {
         var world = SoloWorld.Serving(limits: Base);
         var writer = world.Client();

@@ -43,14 +43,14 @@ public class WorkTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_request_stays_within_its_budget(string name)
+    public void A_worst_case_request_stays_within_its_work_budget(string name)
     {
         var cost = new CostTrial(Cases[name]).Measure();
         Assert.False(cost.IsOverBudget, cost.ToString());
     }
 
     [Fact]
-    public void The_search_finds_no_request_above_its_budget() => Assert.Null(new CostSearch(seed: 1, sizeMax: 256 << 10).Run(trials: 300));
+    public void No_random_request_exceeds_its_work_budget() => Assert.Null(new CostSearch(seed: 1, sizeMax: 256 << 10).Run(trials: 300));
 
     [Fact]
     public void The_work_of_failing_multis_counts_towards_the_batch_limit()
@@ -67,7 +67,7 @@ public class WorkTests
 
     /// <summary>The entries total less than <c>SnapshotEveryBytes</c>, but replaying them after a restart would be expensive.</summary>
     [Fact]
-    public void Expensive_entries_trigger_the_next_snapshot_early()
+    public void Log_entries_that_are_expensive_to_replay_trigger_a_snapshot_early()
     {
         var (world, client, path) = WithDeepPath(new() { SnapshotEveryBytes = 256 << 10 }, Base);
         world.Execute(OperatorRequest.Snapshot);
@@ -103,7 +103,7 @@ public class WorkTests
     }
 
     [Fact]
-    public void A_quota_with_a_long_text_holds_after_a_rollback_and_after_a_snapshot_is_loaded()
+    public void A_long_quota_definition_is_still_enforced_after_a_multi_rollback_and_a_snapshot_load()
     {
         const string limits = "/zookeeper/quota/a/zookeeper_limits";
         var padding = new string(',', 1000);

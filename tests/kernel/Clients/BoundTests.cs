@@ -8,7 +8,7 @@ namespace Quorate.Tests.Clients;
 public class BoundTests
 {
     [Fact]
-    public void Requests_beyond_the_limit_are_refused_until_one_completes()
+    public void Requests_beyond_MaxOutstandingRequests_are_rejected_until_one_completes()
     {
         var client = new ScriptedClient(new() { MaxOutstandingRequests = 2 }).Attached();
         client.Ask(1, OpCode.GetData).Ask(2, OpCode.GetData).TakeEffects();
@@ -20,7 +20,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void At_the_limit_a_session_can_still_be_closed_and_its_fence_moved()
+    public void MaxOutstandingRequests_does_not_block_CloseSession_or_the_write_that_extends_the_fence()
     {
         var client = new ScriptedClient(new() { MaxOutstandingRequests = 2 }, version: ProtocolVersion.ZooKeeper).CheckFence().Attached();
         client.Ask(1, OpCode.GetData).Ask(2, OpCode.GetData).Ask(3, OpCode.GetData).TakeEffects();
@@ -31,7 +31,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void Unsent_bytes_are_limited_and_sent_ones_do_not_count()
+    public void WaitingBytesMax_limits_only_requests_that_have_not_been_sent()
     {
         var client = new ScriptedClient(new() { WaitingBytesMax = 15 });
         // each request is seven bytes, so a third exceeds the limit
@@ -45,7 +45,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void Watched_paths_are_limited_including_those_of_pending_requests()
+    public void The_WatchesMax_limit_also_counts_the_watches_of_pending_requests()
     {
         var client = new ScriptedClient(new() { WatchesMax = 2 }).Attached();
         client.Ask(1, OpCode.GetData, "/a", watch: true).Reply(1, 5).Ask(2, OpCode.GetData, "/b", watch: true).TakeEffects();
@@ -57,7 +57,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void Credentials_are_limited()
+    public void An_auth_request_beyond_CredentialsMax_is_rejected()
     {
         var client = new ScriptedClient(new() { CredentialsMax = 1 }).Attached();
         client.Ask(1, OpCode.Auth, "a:1").TakeEffects();
@@ -76,7 +76,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void A_request_size_that_lost_three_connections_is_rejected_for_only_one_session_timeout()
+    public void After_a_large_request_causes_three_disconnects_its_size_is_rejected_for_one_session_timeout()
     {
         var client = new ScriptedClient().Attached();
         var record = new byte[2000];
@@ -89,7 +89,7 @@ public class BoundTests
     }
 
     [Fact]
-    public void Invalid_settings_are_named()
+    public void Client_settings_validation_names_the_invalid_setting()
     {
         Assert.Contains("Servers", Assert.Throws<ArgumentException>(() => new ClientSettings { Servers = 0 }.Validated()).Message,
             StringComparison.Ordinal);

@@ -23,7 +23,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void Without_a_session_there_is_no_fence()
+    public void The_client_has_no_valid_lease_before_a_session_is_granted()
     {
         var client = new ScriptedClient().Tick().Opened();
         Assert.True(client.Client.FenceAt <= client.Now);
@@ -40,7 +40,7 @@ public class HeartbeatTests
     [InlineData(OpCode.Create, ErrorCode.Unimplemented, false)]
     [InlineData(OpCode.GetData, ErrorCode.Ok, false)]
     [InlineData(OpCode.Exists, ErrorCode.NoNode, false)]
-    public void Only_replies_confirmed_by_a_leader_move_the_fence(OpCode op, ErrorCode error, bool moves)
+    public void Only_replies_confirmed_by_a_leader_extend_the_lease(OpCode op, ErrorCode error, bool moves)
     {
         var client = new ScriptedClient().Attached();
         var before = client.Client.FenceAt;
@@ -49,7 +49,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void The_fence_counts_from_the_newest_confirmed_request()
+    public void The_lease_runs_from_the_send_time_of_the_newest_confirmed_request()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Create).Advance(3);
@@ -61,7 +61,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void A_shorter_timeout_granted_at_a_reconnect_moves_the_fence_back()
+    public void A_shorter_session_timeout_granted_on_reconnect_shortens_the_lease()
     {
         var client = new ScriptedClient().Attached();
         client.Closed().Advance(1).Opened();
@@ -71,7 +71,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void A_lost_reply_to_a_connect_request_does_not_move_the_fence()
+    public void An_unanswered_connect_request_does_not_extend_the_lease()
     {
         var client = new ScriptedClient().Attached();
         var fence = client.Client.FenceAt;
@@ -91,7 +91,7 @@ public class HeartbeatTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_reply_that_arrives_after_a_close_was_sent_does_not_bring_the_fence_back(bool isZooKeeper)
+    public void A_reply_that_arrives_after_closeSession_was_sent_does_not_revive_the_lease(bool isZooKeeper)
     {
         var client = isZooKeeper ? ScriptedClient.AtZooKeeper().Tick().Grant() : new ScriptedClient().Attached();
         client.Sleep(1).Ask(1, OpCode.SetData).Ask(2, OpCode.CloseSession).Reply(1, 5);
@@ -99,7 +99,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void The_longest_timeout_does_not_overflow()
+    public void The_maximum_session_timeout_does_not_overflow_the_lease_deadline()
     {
         var client = new ScriptedClient().Tick().Grant(timeout: int.MaxValue);
         Assert.InRange((client.Client.FenceAt - client.Now).TotalMilliseconds, int.MaxValue * 0.99, int.MaxValue);
@@ -120,7 +120,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void A_client_pings_while_it_reads_and_not_while_it_writes()
+    public void Write_replies_make_pings_unnecessary_but_read_replies_do_not()
     {
         var (reader, writer) = (new ScriptedClient().Attached(), new ScriptedClient().Attached());
         for (var i = 1; i <= 10; i++)
@@ -133,7 +133,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void A_client_whose_writes_are_throttled_pings()
+    public void A_client_still_sends_pings_when_the_server_throttles_its_writes()
     {
         var client = new ScriptedClient().Attached();
         for (var i = 1; i <= 8; i++)
@@ -155,7 +155,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void After_a_pause_pending_input_is_read_before_the_server_counts_as_silent()
+    public void After_a_client_pause_a_buffered_pong_prevents_the_connection_from_timing_out()
     {
         var client = new ScriptedClient().Attached();
         client.Advance(3).TakeEffects();
@@ -165,7 +165,7 @@ public class HeartbeatTests
 
     /// <summary>Replies buffered while the process was suspended answer old requests, so they do not renew the lease.</summary>
     [Fact]
-    public void After_a_suspension_the_client_cannot_rely_on_its_session()
+    public void Replies_buffered_during_a_process_suspension_do_not_renew_the_lease()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Create).Advance(3).TakeEffects();
@@ -189,7 +189,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void Without_confirmed_pongs_a_write_each_quarter_of_the_timeout_moves_the_fence()
+    public void Against_ZooKeeper_the_client_extends_its_lease_with_a_probe_write_every_quarter_timeout()
     {
         var client = ScriptedClient.AtZooKeeper().Tick();
         var attached = client.Now;
@@ -210,7 +210,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void Without_confirmed_pongs_neither_pongs_nor_syncs_nor_an_attach_move_the_fence()
+    public void Against_ZooKeeper_a_sync_or_reconnect_alone_does_not_extend_the_lease()
     {
         var client = ScriptedClient.AtZooKeeper().Attached();
         var fence = client.Client.FenceAt;
@@ -226,7 +226,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void Application_writes_move_the_fence_and_make_probe_writes_unnecessary()
+    public void Against_ZooKeeper_application_writes_extend_the_lease_and_replace_probe_writes()
     {
         var client = ScriptedClient.AtZooKeeper().Attached();
         var fence = client.Client.FenceAt;
@@ -240,7 +240,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void Without_a_lease_the_client_adds_no_writes()
+    public void Against_ZooKeeper_the_client_sends_no_probe_writes_until_a_lease_is_used()
     {
         var client = new ScriptedClient(new(), version: ProtocolVersion.ZooKeeper).Attached();
         Assert.False(client.Client.ArePongsConfirmed);
@@ -256,7 +256,7 @@ public class HeartbeatTests
     }
 
     [Fact]
-    public void With_confirmed_pongs_the_client_adds_no_writes()
+    public void The_client_sends_no_probe_writes_if_the_server_confirms_pongs()
     {
         var client = new ScriptedClient().CheckFence().Attached();
         Assert.True(client.Client.ArePongsConfirmed);

@@ -40,7 +40,7 @@ public class LostHistoryTests
     }
 
     [Fact]
-    public void The_session_has_expired_when_a_server_refuses_it()
+    public void The_client_reports_expiry_when_a_server_rejects_its_zero_zxid_probe()
     {
         var client = Disconnected().Ask(2, OpCode.Create, "/waits");
         Assert.True(CloseUntilAskedWithoutZxid(client) >= client.Client.Timeout);
@@ -49,7 +49,7 @@ public class LostHistoryTests
     }
 
     [Fact]
-    public void A_server_that_has_the_session_is_asked_again_with_the_zxid_before_it_gets_a_request()
+    public void After_a_successful_zero_zxid_probe_the_client_reconnects_with_its_real_zxid_before_sending_requests()
     {
         var client = Disconnected().Ask(2, OpCode.Create, "/waits");
         CloseUntilAskedWithoutZxid(client);
@@ -63,7 +63,7 @@ public class LostHistoryTests
     }
 
     [Fact]
-    public void A_server_that_answers_once_and_then_closes_the_connection_does_not_end_the_session()
+    public void A_failed_reconnect_after_a_successful_zero_zxid_probe_does_not_expire_the_session()
     {
         var client = Disconnected();
         CloseUntilAskedWithoutZxid(client);
@@ -83,7 +83,7 @@ public class LostHistoryTests
     }
 
     [Fact]
-    public void Closed_connections_never_end_the_session()
+    public void Repeatedly_failed_handshakes_leave_the_session_suspended_instead_of_expired()
     {
         var client = Disconnected();
         for (var until = client.Now + TimeSpan.FromMinutes(2); client.Now < until;)

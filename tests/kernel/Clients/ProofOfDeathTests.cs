@@ -37,7 +37,7 @@ public sealed class ProofOfDeathTests
     }
 
     [Fact]
-    public void A_pid_that_is_gone_or_has_a_later_start_time_is_proof_unless_the_scope_is_unknown()
+    public void A_missing_or_reused_pid_proves_an_exit_unless_the_boot_and_namespaces_are_unknown()
     {
         ProcessScope home = new("boot", "pids", "time"), unknown = new("", "", "");
         Assert.True(ProofOfDeath.Exists(new(home, 42, StartTime), new(home with { TimeNamespace = "other" }, IsGone: true, null)));

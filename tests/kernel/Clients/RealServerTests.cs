@@ -153,7 +153,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void Watches_of_every_kind_fire_as_the_watch_table_expects()
+    public void Every_watch_type_fires_against_a_real_server_and_only_persistent_watches_remain()
     {
         using var other = new LoopbackClient(_ensemble, _time, seed: 2);
         _owner.Create("/a");
@@ -240,7 +240,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void An_idle_session_stays_alive_and_its_fence_moves_on()
+    public void An_idle_session_stays_alive_and_keeps_extending_its_lease()
     {
         _owner.Create("/e", kind: ZnodeKind.Ephemeral);
         for (var i = 0; i < 60; i++)
@@ -253,7 +253,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void The_fence_is_reached_before_a_silent_session_expires()
+    public void A_suspended_clients_lease_ends_before_the_server_expires_its_session()
     {
         using var other = new LoopbackClient(_ensemble, _time, seed: 2);
         _owner.Create("/e", kind: ZnodeKind.Ephemeral);
@@ -315,7 +315,7 @@ public sealed class RealServerTests : IDisposable
     }
 
     [Fact]
-    public void Closing_deletes_the_ephemerals_at_once()
+    public void Closing_a_session_deletes_its_ephemerals_immediately()
     {
         using var other = new LoopbackClient(_ensemble, _time, seed: 2);
         _owner.Create("/e", kind: ZnodeKind.Ephemeral);

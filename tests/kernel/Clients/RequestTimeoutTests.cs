@@ -27,7 +27,7 @@ public class RequestTimeoutTests
     }
 
     [Fact]
-    public void A_sent_write_has_an_unknown_outcome_and_its_late_reply_is_ignored()
+    public void A_write_that_times_out_after_being_sent_has_an_unknown_outcome_and_its_late_reply_is_ignored()
     {
         var client = new ScriptedClient(new() { RequestTimeout = TimeSpan.FromSeconds(2) }).Attached();
         client.Call(1, OpCode.Create).Advance(1).Call(2, OpCode.Create);
@@ -58,7 +58,7 @@ public class RequestTimeoutTests
     /// writes before it sends them.
     /// </summary>
     [Fact]
-    public void A_write_is_sent_unless_it_or_one_before_it_timed_out_while_it_waited() =>
+    public void A_queued_write_is_sent_on_reconnect_unless_it_or_an_earlier_queued_write_timed_out() =>
         Gen.Select(Gen.Int[1, 20].Array[1, 12], Gen.Int[0, 40]).Sample(static (pauses, lastPause) =>
         {
             var client = new ScriptedClient().Attached().Closed();
@@ -80,7 +80,7 @@ public class RequestTimeoutTests
         });
 
     [Fact]
-    public void Records_do_not_pile_up_behind_a_request_that_keeps_waiting()
+    public void The_buffers_of_abandoned_requests_are_freed_while_an_older_request_is_still_queued()
     {
         var requests = new Requests(new());
         requests.Wait(1, OpCode.Delete, "kept"u8, Instant.Never);

@@ -57,7 +57,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void The_zxid_of_an_event_counts_as_seen()
+    public void A_reply_with_an_older_zxid_than_a_previous_watch_event_closes_the_connection()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData, watch: true).Reply(1, 10).Event(WatchEvent.NodeDataChanged, "/a", 12).TakeEffects();
@@ -66,7 +66,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Requests_on_a_lost_connection_complete_in_order_and_only_writes_are_unknown()
+    public void Connection_loss_fails_pending_requests_in_order_and_only_writes_have_an_unknown_outcome()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData).Ask(2, OpCode.Create).Ask(3, OpCode.Sync).Ask(4, OpCode.SetData).TakeEffects();
@@ -83,7 +83,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Requests_without_a_connection_survive_failed_attempts()
+    public void Queued_requests_survive_failed_connection_attempts()
     {
         var client = new ScriptedClient();
         client.Tick().Ask(1, OpCode.Create).Closed().Advance(2).Opened().Closed().TakeEffects();
@@ -119,7 +119,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void A_server_that_attaches_another_session_is_abandoned()
+    public void The_client_rejects_a_reconnect_response_with_a_different_session_id()
     {
         var client = new ScriptedClient().Attached();
         client.Closed().Advance(2).Grant(session: 99);
@@ -138,7 +138,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void A_close_whose_reply_is_lost_is_not_repeated()
+    public void CloseSession_is_not_retried_if_its_reply_is_lost()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.CloseSession).TakeEffects();
@@ -148,7 +148,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Closing_without_a_connection_leaves_the_session_to_its_timeout()
+    public void CloseSession_while_disconnected_closes_the_client_without_contacting_a_server()
     {
         var client = new ScriptedClient().Attached();
         client.Closed().Ask(1, OpCode.Create).TakeEffects();
@@ -158,7 +158,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Credentials_are_sent_on_every_connection_and_reported_once()
+    public void Credentials_are_resent_on_reconnect_but_each_auth_request_completes_only_once()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Auth, "a:1").Ask(2, OpCode.Auth, "b:2").Reply(-4, 0).TakeEffects();
@@ -170,7 +170,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void A_refused_credential_ends_the_client()
+    public void A_rejected_credential_puts_the_client_in_the_AuthFailed_state()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Auth, "a:1").Ask(2, OpCode.Create).TakeEffects();
@@ -218,7 +218,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void After_a_failure_servers_without_an_address_are_tried_only_if_none_has_one()
+    public void Reconnects_skip_servers_with_unresolved_addresses_unless_all_are_unresolved()
     {
         var firsts = new HashSet<int>();
         for (ulong seed = 1; seed <= 40; seed++)
@@ -239,7 +239,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Pauses_between_attempts_are_random_and_grow_up_to_a_limit()
+    public void Reconnect_backoff_is_randomized_and_grows_up_to_a_limit()
     {
         TimeSpan Longest(int failures) => Enumerable.Range(1, 200).Max(seed =>
         {

@@ -28,7 +28,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_read_without_a_watch_or_without_a_reply_sets_none()
+    public void No_watch_is_registered_if_a_read_did_not_request_one_or_got_no_reply()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData, watch: false).Reply(1, 5).Ask(2, OpCode.GetData, watch: true).Reconnect();
@@ -82,7 +82,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_persistent_watch_sees_all_events_of_its_path_and_stays()
+    public void A_persistent_watch_fires_for_every_event_on_its_path_and_stays_registered()
     {
         var client = new ScriptedClient().Attached();
         Add(client, 1, "/a", AddWatchMode.Persistent).Ask(2, OpCode.GetData, watch: true).Reply(2, 5).TakeEffects();
@@ -120,7 +120,7 @@ public class WatchTests
     [InlineData(WatcherType.Recursive, ErrorCode.NoWatcher, "data [/a] exist [] child [/a] persistent [/a] recursive []")]
     [InlineData(WatcherType.Data, ErrorCode.MarshallingError, "data [/a] exist [] child [/a] persistent [/a] recursive []")]
     [InlineData(WatcherType.Any, ErrorCode.Ok, null)]
-    public void A_removed_watch_is_not_set_again(WatcherType type, ErrorCode error, string? rearmed)
+    public void A_removed_watch_is_not_restored_on_reconnect(WatcherType type, ErrorCode error, string? rearmed)
     {
         var client = new ScriptedClient().Attached();
         Add(client, 1, "/a", AddWatchMode.Persistent)
@@ -131,7 +131,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Watches_are_set_again_in_frames_of_limited_length()
+    public void Watches_are_restored_on_reconnect_in_frames_of_at_most_SetWatchesBytes()
     {
         const int Paths = 3000, Bound = 512;
         var client = new ScriptedClient(new() { SetWatchesBytes = Bound }).Attached();
@@ -150,7 +150,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Watches_are_set_again_in_shorter_frames_when_a_server_closes_the_connection()
+    public void The_client_retries_setWatches_with_smaller_frames_if_the_server_closes_the_connection()
     {
         const int Paths = 1000, MostOfServer = 4096;
         var client = new ScriptedClient().Attached();
@@ -166,7 +166,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void An_event_does_not_prove_that_all_events_of_its_transaction_arrived()
+    public void SetWatches_uses_a_zxid_before_the_last_event_in_case_its_transaction_had_more_events()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData, "/a", watch: true).Ask(2, OpCode.GetData, "/b", watch: true).Reply(1, 5).Reply(2, 5);
@@ -181,7 +181,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Watches_count_as_set_again_when_all_frames_are_answered()
+    public void The_zxid_for_restoring_watches_advances_only_after_all_setWatches_frames_are_answered()
     {
         var client = new ScriptedClient(new() { SetWatchesBytes = 64 }).Attached();
         client.Ask(1, OpCode.GetData, "/a", watch: true).Ask(2, OpCode.GetData, "/a/long/name/that/fills/a/frame", watch: true)
@@ -197,7 +197,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_catch_up_event_ends_the_watch_and_does_not_change_the_zxid()
+    public void A_missed_event_delivered_on_reconnect_without_a_zxid_fires_and_removes_the_watch()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData, watch: true).Reply(1, 5).Reconnect();
@@ -208,7 +208,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_server_that_does_not_set_watches_again_is_abandoned()
+    public void The_client_disconnects_if_setWatches_fails()
     {
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData, watch: true).Reply(1, 5).Reconnect();
@@ -219,7 +219,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void The_watch_table_agrees_with_a_dictionary()
+    public void The_watch_table_matches_a_dictionary_model_under_random_operations()
     {
         var paths = new[]
         {

@@ -33,7 +33,7 @@ public class CatchUpTests
     }
 
     [Fact]
-    public void A_late_append_directly_after_the_first_frame_from_the_journal_does_not_end_the_catch_up()
+    public void A_reordered_append_does_not_stall_a_followers_catch_up_from_the_journal()
     {
         var world = Behind(out var leader);
         Assert.True(leader.Propose("last"));
@@ -56,7 +56,7 @@ public class CatchUpTests
     }
 
     [Fact]
-    public void Entries_deleted_from_the_journal_are_replaced_by_a_snapshot()
+    public void A_follower_gets_a_snapshot_if_the_leader_has_compacted_the_entries_it_needs()
     {
         var world = Behind(out var leader, journalFrom: 100);
         Assert.Equal([new ServerId(3)], leader.SnapshotsAsked);
@@ -74,7 +74,7 @@ public class CatchUpTests
     }
 
     [Fact]
-    public void A_member_that_rejects_its_import_while_it_installs_a_snapshot_accepts_the_entries_after_it()
+    public void A_follower_that_rejects_its_ZooKeeper_import_during_a_snapshot_install_still_applies_later_entries()
     {
         var world = Behind(out var leader, journalFrom: 100);
         var (follower, snapshot) = (world[3], leader.TakeSnapshot());
@@ -86,7 +86,7 @@ public class CatchUpTests
     }
 
     [Fact]
-    public void Entries_that_could_not_be_read_are_requested_again()
+    public void The_leader_retries_a_failed_journal_read_for_a_lagging_follower()
     {
         var world = Behind(out var leader);
         leader.JournalReads.Clear();
@@ -98,7 +98,7 @@ public class CatchUpTests
     }
 
     [Fact]
-    public void Entries_that_do_not_fit_are_refused_and_sent_again()
+    public void Entries_that_overflow_a_followers_log_buffer_are_rejected_and_resent_later()
     {
         var world = new RaftWorld(3, limits: Small);
         var leader = world.Elect(1);
@@ -122,7 +122,7 @@ public class CatchUpTests
     }
 
     [Fact]
-    public void A_full_log_refuses_proposals_but_accepts_the_opening_entries_of_later_leaders()
+    public void A_full_log_rejects_proposals_but_accepts_the_no_op_entries_of_new_leaders()
     {
         var world = new RaftWorld(3, limits: Small with { InflightFrames = 64 });
         var leader = world.Elect(1);
@@ -155,7 +155,7 @@ public class CatchUpTests
     }
 
     [Fact]
-    public void A_window_limits_the_unacknowledged_entries_of_a_follower()
+    public void InflightFrames_limits_the_unacknowledged_appends_sent_to_a_follower()
     {
         var world = new RaftWorld(3, limits: Small with { PeerFrameBytes = 1, LogRingEntries = 64 });
         var leader = world.Elect(1);

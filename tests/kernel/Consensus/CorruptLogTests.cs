@@ -11,7 +11,7 @@ namespace Quorate.Tests.Consensus;
 public class CorruptLogTests
 {
     [Fact]
-    public void A_corrupt_member_judges_candidates_by_its_log_before_the_corruption()
+    public void A_corrupt_member_votes_as_if_it_still_had_the_entries_that_it_lost()
     {
         var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world.Stop(1);
@@ -54,7 +54,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void Two_members_with_corruption_at_different_places_do_not_stop_the_ensemble()
+    public void The_cluster_recovers_when_two_members_logs_are_corrupt_at_different_indexes()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -77,7 +77,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void An_observer_repairs_corrupt_voters_with_entries_that_the_intact_one_never_had()
+    public void Corrupt_voters_repair_their_logs_from_an_observer_when_the_intact_voter_lacks_the_entries()
     {
         var world = CorruptVoters(observerHasAll: true, entries: 8, limits: null);
         Assert.Contains(world.Elect().Id.Value, (byte[])[1, 3]);
@@ -127,7 +127,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_member_without_the_repair_target_sends_no_repair_entries()
+    public void A_peer_sends_no_repair_entries_unless_it_has_the_last_entry_that_the_corrupt_member_lost()
     {
         var world = CorruptVoters(observerHasAll: false, entries: 8, limits: null);
         world.Run(world.ElectionTimeout * 6);
@@ -137,7 +137,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_repair_target_is_reached_when_the_disk_has_its_entry()
+    public void Log_repair_completes_only_after_the_restored_entries_are_flushed()
     {
         var (world, mark) = Corrupt(member: 3, keep: 1, out var disk);
         world[3].IsDiskSlow = true;
@@ -151,7 +151,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_member_with_an_unknown_repair_target_neither_votes_nor_counts()
+    public void A_member_with_log_loss_of_unknown_extent_neither_votes_nor_counts_toward_a_quorum()
     {
         var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         world.Start(3, disk, repairTarget: new(default, IsUnknown: true));
@@ -171,7 +171,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_member_with_an_unknown_repair_target_counts_again_when_a_confirmed_leader_has_updated_it()
+    public void A_member_with_log_loss_of_unknown_extent_rejoins_the_quorum_after_catching_up_with_the_leader()
     {
         var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         world.Start(3, disk, repairTarget: new(default, IsUnknown: true));
@@ -186,7 +186,7 @@ public class CorruptLogTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Truncated_entries_that_corruption_brings_back_are_not_committed(bool isTargetKnown)
+    public void Truncated_entries_that_reappear_after_disk_corruption_are_not_committed(bool isTargetKnown)
     {
         var world = new RaftWorld(3);
         world.Elect(1);
@@ -208,7 +208,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void Entries_acknowledged_during_a_repair_are_committed_when_it_ends()
+    public void Entries_acknowledged_by_a_member_under_repair_commit_once_its_repair_completes()
     {
         var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         world.Start(3, disk, repairTarget: new(default, IsUnknown: true));
@@ -219,7 +219,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void Acknowledgements_from_before_a_second_corruption_do_not_complete_its_repair()
+    public void Stale_acknowledgements_do_not_complete_the_repair_of_a_log_that_was_corrupted_again()
     {
         var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         var early = new SavedDisk { Term = disk.Term, Vote = disk.Vote, Commit = new(1) };
@@ -236,7 +236,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_follower_that_differs_from_a_majority_stops_and_the_others_continue()
+    public void A_follower_whose_log_diverges_from_the_majority_halts_while_the_others_continue()
     {
         var world = new RaftWorld(3);
         world.Elect(1).Propose("a");
@@ -254,7 +254,7 @@ public class CorruptLogTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void A_single_contradiction_stops_no_member(int alone)
+    public void A_divergence_report_from_only_one_peer_does_not_halt_a_member(int alone)
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -277,7 +277,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_single_frame_cannot_use_up_the_terms()
+    public void A_message_with_a_near_maximum_term_cannot_exhaust_the_term_numbers()
     {
         var world = new RaftWorld(3);
         world.Elect(1);
@@ -293,7 +293,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_leader_contradicted_by_a_majority_stops_and_its_followers_continue()
+    public void A_leader_whose_log_diverges_from_the_majority_halts_and_the_others_elect_a_new_leader()
     {
         var world = new RaftWorld(3);
         world.Elect(1).Propose("a");
@@ -346,7 +346,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void The_leader_reports_the_digests_of_its_followers()
+    public void The_leader_collects_follower_state_digests_that_reveal_a_diverged_follower()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -366,7 +366,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_bare_majority_under_a_new_leader_stops_a_follower_that_differs()
+    public void A_diverged_follower_halts_when_a_new_leader_and_one_other_member_outvote_it()
     {
         var world = new RaftWorld(3);
         world.Elect(1).Propose("a");
@@ -381,7 +381,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void Contradictions_that_a_leader_cannot_verify_do_not_stop_it()
+    public void A_leader_does_not_halt_on_divergence_reports_for_an_index_beyond_its_log()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -394,7 +394,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_member_with_an_unknown_repair_target_is_not_synced_even_with_all_entries()
+    public void A_member_with_log_loss_of_unknown_extent_is_not_synced_until_a_quorum_confirms_its_repair()
     {
         var (world, _) = Corrupt(member: 3, keep: 1, out var disk);
         var leader = world[1];
@@ -410,7 +410,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_confirmation_round_response_does_not_count_for_another_disk_of_that_member()
+    public void A_ReadIndex_response_does_not_count_for_the_same_server_id_with_a_different_disk_id()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);

@@ -15,7 +15,7 @@ public class DivergenceTests
     private readonly Divergence _divergence = new();
 
     [Fact]
-    public void A_single_difference_stops_no_member()
+    public void A_digest_mismatch_between_only_two_members_halts_neither()
     {
         Compare(2, 64, isSame: false);
         Assert.Equal(DivergedSide.Unknown, Judge(2, voters: 3));
@@ -23,7 +23,7 @@ public class DivergenceTests
     }
 
     [Fact]
-    public void A_member_that_a_majority_contradicts_stops()
+    public void A_follower_whose_digest_differs_from_the_majority_is_judged_diverged()
     {
         Compare(3, 64, isSame: true);
         Compare(2, 128, isSame: false);
@@ -37,7 +37,7 @@ public class DivergenceTests
     }
 
     [Fact]
-    public void A_leader_that_a_majority_contradicts_stops()
+    public void A_leader_whose_digest_differs_from_the_majority_is_judged_diverged()
     {
         Compare(2, 64, isSame: false);
         Compare(4, 64, isSame: true);
@@ -62,7 +62,7 @@ public class DivergenceTests
     }
 
     [Fact]
-    public void Observers_are_compared_but_do_not_count()
+    public void Observers_are_checked_for_divergence_but_do_not_count_toward_the_majority()
     {
         Compare(4, 64, isSame: false);
         Compare(5, 64, isSame: true);
@@ -72,7 +72,7 @@ public class DivergenceTests
     }
 
     [Fact]
-    public void An_agreement_from_an_earlier_term_does_not_outvote_a_member()
+    public void A_digest_match_from_an_earlier_term_does_not_count_toward_the_majority()
     {
         Compare(3, 64, isSame: true);
         Compare(2, 64, isSame: false, term: 2);
@@ -80,7 +80,7 @@ public class DivergenceTests
     }
 
     [Fact]
-    public void A_new_term_starts_the_comparison_again()
+    public void A_new_term_discards_earlier_digest_mismatches()
     {
         Compare(2, 64, isSame: false);
         Compare(3, 64, isSame: false, term: 2);

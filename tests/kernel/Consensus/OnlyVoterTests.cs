@@ -11,7 +11,7 @@ public class OnlyVoterTests
 {
     /// <summary>Figure 8 of the Raft paper: the entry is on a majority, and a candidate without it has an entry of a later term.</summary>
     [Fact]
-    public void A_candidate_with_a_later_term_cannot_overwrite_the_entry_that_leaves_one_voter()
+    public void A_candidate_with_a_later_term_cannot_overwrite_a_change_to_a_single_voter_membership()
     {
         var world = new RaftWorld(3);
         var (first, rival, last) = (world.Elect(1), world[2], world[3]);

@@ -51,7 +51,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void Each_tag_is_the_HMAC_of_its_own_entry()
+    public void An_acknowledgement_tag_is_the_HMAC_of_the_entrys_index_and_term()
     {
         var key = new AcknowledgementKey(7);
         for (byte index = 1; index <= 3; index++)
@@ -62,7 +62,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void A_member_stops_when_its_log_ends_before_what_it_had_acknowledged()
+    public void A_member_halts_when_a_peer_proves_that_its_log_lacks_an_acknowledged_entry()
     {
         var world = Written();
         var end = world[2].Raft.Log.LastPosition;
@@ -72,7 +72,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void The_others_tell_a_member_what_it_had_acknowledged()
+    public void Both_leaders_and_followers_notify_a_peer_that_restarts_with_an_outdated_disk()
     {
         // Test both directions: the leader learns what a follower has flushed from its responses, and a follower learns what the leader has
         // flushed from heartbeats.
@@ -109,7 +109,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void A_notice_without_proof_is_ignored_and_logged_at_a_limited_rate()
+    public void An_outdated_disk_notice_with_an_invalid_HMAC_is_ignored_and_its_logging_is_rate_limited()
     {
         var world = Written();
         var end = world[2].Raft.Log.LastPosition;
@@ -124,7 +124,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void An_outdated_notice_is_ignored_if_the_member_has_the_entry_or_a_different_disk()
+    public void A_claim_that_a_disk_is_outdated_is_ignored_if_the_member_has_the_entry_or_another_disk_id()
     {
         var world = Written();
         var end = world[2].Raft.Log.LastPosition;
@@ -161,7 +161,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void An_outdated_leader_stops_before_its_first_commit()
+    public void A_leader_elected_with_an_outdated_disk_halts_when_notified_before_its_first_commit()
     {
         var world = Written();
         var end = world[2].Raft.Log.LastPosition;
@@ -207,7 +207,7 @@ public class OutdatedTests
     }
 
     [Fact]
-    public void A_vote_of_an_outdated_member_does_not_count()
+    public void A_member_with_an_outdated_disk_cannot_help_elect_a_leader()
     {
         var world = Written();
         var old = Emptied(world[2].Saved);

@@ -15,7 +15,7 @@ public class RandomFaultTests
     [InlineData(3, 0, 300)]
     [InlineData(3, 1, 150)]
     [InlineData(5, 0, 150)]
-    public void Members_agree_after_any_faults(int voters, int observers, int seeds)
+    public void Raft_logs_converge_after_random_faults(int voters, int observers, int seeds)
     {
         for (var seed = 1ul; seed <= (ulong)seeds; seed++)
             new RandomFaults(voters, observers, seed).Run(steps: 4000);
@@ -23,7 +23,7 @@ public class RandomFaultTests
 
     [Theory]
     [InlineData(200)]
-    public void Members_agree_after_faults_and_reconfigurations(int seeds)
+    public void Raft_logs_converge_after_random_faults_and_reconfigurations(int seeds)
     {
         for (var seed = 1ul; seed <= (ulong)seeds; seed++)
             new RandomFaults(3, 2, seed) { Reconfigures = true }.Run(steps: 5000);

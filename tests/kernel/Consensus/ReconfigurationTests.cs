@@ -32,7 +32,7 @@ public class ReconfigurationTests
     private static string Line(int id, string role = "participant") => $"server.{id}=host{id}:2888:3888:{role};2181";
 
     [Fact]
-    public void Members_leave_before_others_join() =>
+    public void Incremental_reconfig_applies_removals_before_additions() =>
         Assert.Equal("1 2 4", Outcome(joining: $"{Line(4)},{Line(1)}", leaving: "3, 1"));
 
     [Fact]
@@ -46,23 +46,23 @@ public class ReconfigurationTests
     }
 
     [Fact]
-    public void A_server_that_is_not_a_member_may_be_removed() => Assert.Equal("1 2 3", Outcome(leaving: "9"));
+    public void Removing_a_server_that_is_not_a_member_is_a_no_op() => Assert.Equal("1 2 3", Outcome(leaving: "9"));
 
     [Fact]
-    public void An_empty_change_has_no_effect() => Assert.Equal("1 2 3", Outcome());
+    public void An_empty_reconfig_leaves_the_membership_unchanged() => Assert.Equal("1 2 3", Outcome());
 
     [Fact]
-    public void A_complete_configuration_replaces_the_former_one() =>
+    public void A_non_incremental_reconfig_replaces_the_whole_membership() =>
         Assert.Equal("1 5 (2)", Outcome(members: $"{Line(1)}\n{Line(5)}\n{Line(2, "OBSERVER")}\nversion=100000000"));
 
     [Theory]
     [InlineData(1, "1")]
     [InlineData(2, "BadArguments")]
-    public void The_settings_decide_how_few_voters_are_allowed(int least, string outcome) =>
+    public void Reconfig_enforces_the_configured_minimum_number_of_voters(int least, string outcome) =>
         Assert.Equal(outcome, Outcome(leaving: "2,3", votersMin: least));
 
     [Fact]
-    public void An_ensemble_without_voters_is_refused() => Assert.Equal("BadArguments", Outcome(leaving: "1,2,3", votersMin: 1));
+    public void A_reconfig_that_removes_all_voters_is_rejected() => Assert.Equal("BadArguments", Outcome(leaving: "1,2,3", votersMin: 1));
 
     [Theory]
     [InlineData("server.4=host3:2888:4888;2281")]      // its peer port collides with member 3's peer port
@@ -80,7 +80,7 @@ public class ReconfigurationTests
     [InlineData("[0:0:0:0:0:0:0:0]")]
     [InlineData("[::ffff:0.0.0.0]")]
     [InlineData("[::%eth0]")]
-    public void A_host_that_no_other_member_can_reach_is_refused_with_a_reason(string host)
+    public void Reconfig_rejects_a_wildcard_peer_address_and_explains_why(string host)
     {
         foreach (var id in (int[])[3, 4])
         {
@@ -96,7 +96,7 @@ public class ReconfigurationTests
     [InlineData("[::1]")]
     [InlineData("zoo0")]
     [InlineData("0zoo")]
-    public void Hosts_that_merely_contain_zeros_are_accepted(string host) =>
+    public void Hosts_that_contain_zeros_are_not_mistaken_for_wildcard_addresses(string host) =>
         Assert.Equal("1 2 3 4", Outcome(joining: $"server.4={host}:2888:3888;[::]:2181"));
 
     [Theory]
@@ -110,7 +110,7 @@ public class ReconfigurationTests
     [InlineData(" server.4 = [fe80::1]:2888:3888:Observer;[::]:2181 ", "[fe80::1]:2888:3888", "[::]:2181", true)]
     [InlineData("server.4=host4:2888:3888", "host4:2888:3888", "", false)]
     [InlineData("server.4=[fe80::1]:2888:3888:observer", "[fe80::1]:2888:3888", "", true)]
-    public void A_server_line_gives_the_addresses_of_a_member(string line, string peer, string client, bool isObserver)
+    public void A_server_line_is_parsed_into_addresses_and_a_role(string line, string peer, string client, bool isObserver)
     {
         Assert.Equal(ErrorCode.Ok, ServerSpec.Parse(line, out var spec));
         Assert.Equal(new ServerSpec(new(new(4), peer, client), isObserver), spec);
@@ -126,10 +126,10 @@ public class ReconfigurationTests
     [InlineData("server.-4=host4:2888:3888;2181")]
     [InlineData("weight.4=1")]
     [InlineData("")]
-    public void An_invalid_line_is_a_bad_argument(string line) => Assert.Equal(ErrorCode.BadArguments, ServerSpec.Parse(line, out _));
+    public void A_malformed_server_line_is_rejected(string line) => Assert.Equal(ErrorCode.BadArguments, ServerSpec.Parse(line, out _));
 
     [Fact]
-    public void A_configuration_without_client_addresses_can_be_sent_back()
+    public void Config_text_without_client_addresses_is_accepted_as_reconfig_input()
     {
         var text = Encoding.UTF8.GetString(ServerSpec.Lines(new([At(1), At(2) with { ClientAddress = "" }], [At(7)])));
         Assert.DoesNotContain(';', text);
@@ -137,7 +137,7 @@ public class ReconfigurationTests
     }
 
     [Fact]
-    public void The_lines_of_a_configuration_can_be_parsed_again()
+    public void Formatted_server_lines_parse_back_to_the_same_membership()
     {
         var text = Encoding.UTF8.GetString(ServerSpec.Lines(new([At(2), At(1)], [At(7)])));
         Assert.Equal(

@@ -9,7 +9,7 @@ public class ReplicationTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(5)]
-    public void Members_elect_a_leader_and_agree(int members)
+    public void Members_elect_a_leader_and_apply_the_same_entries(int members)
     {
         var world = new RaftWorld(members);
         var leader = world.Elect();
@@ -71,7 +71,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_confirmation_round_needs_a_quorum()
+    public void ReadIndex_is_confirmed_only_by_a_quorum()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);

@@ -20,16 +20,16 @@ namespace Quorate.Tests.Consensus;
 public class StateSpaceTests
 {
     [Fact]
-    public void Raft_is_safe_for_two_new_members() => Explore(
+    public void Raft_is_safe_in_a_newly_started_two_member_cluster() => Explore(
         new(2), depth: 13, new() { Timeouts = 3, Losses = 1, Crashes = 1, Proposals = 1 },
         Reached.Leader | Reached.LaterLeader | Reached.NewCommit);
 
     [Fact]
-    public void Raft_is_safe_for_three_new_members() =>
+    public void Raft_is_safe_in_a_newly_started_three_member_cluster() =>
         Explore(new(3), depth: 8, new() { Timeouts = 2, Losses = 1, Crashes = 1 }, Reached.Leader);
 
     [Fact]
-    public void Raft_is_safe_for_three_new_members_without_message_loss() =>
+    public void Raft_is_safe_in_a_newly_started_three_member_cluster_without_message_loss() =>
         Explore(new(3), depth: 12, new() { Timeouts = 2 }, Reached.Leader | Reached.LaterLeader | Reached.NewCommit);
 
     [Fact]

@@ -30,7 +30,7 @@ public class ThesisTests
     /// that term is durable, so it can safely adopt the journal's term with no vote cast (kernel/docs/design.md#durable-before-it-counts).
     /// </summary>
     [Fact]
-    public void A_member_whose_journal_is_ahead_of_its_term_starts_in_the_term_of_the_journal()
+    public void A_restarted_member_adopts_its_last_log_term_if_that_is_newer_than_its_persisted_term()
     {
         var world = new RaftWorld(3);
         world.Elect(1).Propose("a");
@@ -70,7 +70,7 @@ public class ThesisTests
     [InlineData(3, 1, true)]
     [InlineData(2, 2, false)]
     [InlineData(1, 9, false)]
-    public void Election_restriction(uint lastTerm, ulong lastIndex, bool granted)
+    public void A_vote_is_granted_only_if_the_candidates_log_is_at_least_as_up_to_date(uint lastTerm, ulong lastIndex, bool granted)
     {
         var world = new RaftWorld(3);
         world[3].Saved.Term = new(2);
@@ -201,7 +201,7 @@ public class ThesisTests
     [InlineData("2 3", false)]
     [InlineData("4 5", false)]
     [InlineData("2 4", true)]
-    public void Joint_consensus_needs_a_majority_of_both(string reachable, bool commits)
+    public void A_commit_during_joint_consensus_needs_a_majority_of_both_configurations(string reachable, bool commits)
     {
         var world = new RaftWorld(3, observers: 2);
         var leader = world.Elect(1);
@@ -239,7 +239,7 @@ public class ThesisTests
 
     /// <summary>§4.2.1: a new member first catches up as a non-voting learner.</summary>
     [Fact]
-    public void A_learner_receives_entries_but_does_not_count()
+    public void A_learner_receives_entries_but_does_not_count_toward_the_quorum()
     {
         var world = new RaftWorld(3, observers: 2);
         var leader = world.Elect(1);
@@ -281,7 +281,7 @@ public class ThesisTests
 
     /// <summary>§4.2.3, §9.6: a removed member, or one that was disconnected, does not disturb members that have a leader.</summary>
     [Fact]
-    public void No_candidate_disturbs_an_ensemble_that_hears_its_leader()
+    public void A_rejoining_member_cannot_disrupt_a_cluster_with_a_live_leader()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -411,7 +411,7 @@ public class ThesisTests
 
     /// <summary>§6.4: heartbeat replies from an earlier term do not prove that the leader is still current.</summary>
     [Fact]
-    public void A_reply_of_an_older_term_confirms_nothing()
+    public void Heartbeat_replies_from_an_older_term_do_not_confirm_ReadIndex()
     {
         var world = new RaftWorld(3);
         world.Elect(1);

@@ -22,7 +22,7 @@ public sealed class CallerTests
         string.Concat(_table.Callees.Where(static callee => callee.Presence == Presence.Suspect).Select(NameOf).Order());
 
     [Fact]
-    public void Instances_that_vanish_one_by_one_become_suspects_when_they_are_more_than_a_third()
+    public void Instances_stay_callable_as_suspects_if_more_than_a_third_vanish_from_the_registry_in_quick_succession()
     {
         List("abcdef");
         List("bcdef");
@@ -36,7 +36,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void Instances_that_vanish_far_apart_are_forgotten()
+    public void Instances_that_vanish_from_the_registry_a_full_VanishWindow_apart_are_dropped()
     {
         List("abcde");
         List("bcde");
@@ -57,7 +57,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void A_suspect_that_fails_is_not_tried_again_while_another_instance_works()
+    public void A_vanished_instance_that_fails_a_call_is_not_retried_while_another_instance_works()
     {
         List("ab");
         List("b");
@@ -69,7 +69,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void A_suspect_is_removed_when_its_address_is_reused_and_a_draining_instance_never_becomes_a_suspect()
+    public void A_vanished_instance_gets_no_calls_if_it_was_draining_or_its_address_is_reused()
     {
         List("abcde");
         List([Instance('a') with { Status = ServiceStatus.Draining }]);
@@ -83,7 +83,7 @@ public sealed class CallerTests
     [Theory]
     [InlineData("c", "ac")]
     [InlineData("", "ab")]
-    public void Instances_from_an_unconfirmed_list_stay_as_suspects_only_if_they_have_answered_or_none_is_registered(
+    public void Cached_instances_missing_from_the_registry_are_kept_only_if_they_answered_or_the_registry_is_empty(
         string listed, string called)
     {
         _table.Update([Instance('a'), Instance('b')], isConfirmed: false, _now);
@@ -93,7 +93,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void The_number_of_suspects_is_limited()
+    public void At_most_UnlistedMax_vanished_instances_are_retained()
     {
         List([.. Enumerable.Range(0, InstanceTable<char>.UnlistedMax + 1).Select(static number => Instance((char)number))]);
         List("");
@@ -121,7 +121,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void An_instance_that_passes_its_trials_and_fails_again_is_ejected_for_longer_until_it_has_worked_for_a_while()
+    public void Ejection_time_grows_for_a_flapping_instance_and_resets_after_a_healthy_period()
     {
         List("ab");
         foreach (var (working, factor) in ((int, int)[])[(0, 1), (0, 2), (1, 3), (20, 1)])
@@ -171,7 +171,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void Calls_prefer_the_zone_then_ready_instances_then_any_that_work()
+    public void Load_balancing_prefers_the_local_zone_then_other_ready_instances_then_unready_ones()
     {
         var waiting = Instance('c') with { Status = ServiceStatus.NotReady };
         List([Instance('a') with { Zone = "here" }, Instance('b'), waiting, Instance('d') with { Status = ServiceStatus.NotReady }]);
@@ -186,7 +186,7 @@ public sealed class CallerTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(100)]
-    public void Weights_decide_the_shares_at_any_load(int outstanding)
+    public void Calls_are_distributed_in_proportion_to_instance_weights_at_any_load(int outstanding)
     {
         List([Instance('a') with { Weight = 9 }, Instance('b')]);
         var (open, light) = (new Queue<Call<char>>(), 0);
@@ -202,7 +202,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void Instances_without_a_weight_get_calls_only_if_no_ready_instance_has_one()
+    public void Zero_weight_instances_get_calls_only_if_no_ready_instance_has_a_positive_weight()
     {
         Listing<char>[] weightless = [Instance('b') with { Weight = 0 }, Instance('c') with { Weight = 0 }];
         List([Instance('a'), .. weightless]);
@@ -218,7 +218,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void An_instance_whose_call_hangs_gets_no_more_while_the_others_are_idle()
+    public void Load_balancing_prefers_idle_instances_to_one_with_a_hanging_call()
     {
         List("abc");
         Begin('a');
@@ -226,7 +226,7 @@ public sealed class CallerTests
     }
 
     [Fact]
-    public void After_any_outcomes_one_round_of_calls_finds_the_only_instance_that_works() =>
+    public void The_balancer_reaches_the_only_healthy_instance_within_one_attempt_per_instance() =>
         Gen.Select(Gen.Char["abcd"], Gen.Enum<CallOutcome>(), Gen.Int[0, 20]).Array[0, 60].Sample(static history =>
         {
             var caller = new CallerTests();

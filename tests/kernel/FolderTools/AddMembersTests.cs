@@ -13,7 +13,7 @@ namespace Quorate.Tests.FolderTools;
 public sealed class AddMembersTests
 {
     [Fact]
-    public void A_server_with_a_new_server_line_publishes_its_address()
+    public void Adding_a_server_line_to_a_standalone_server_publishes_its_address_in_the_config_znode()
     {
         var disk = new MemoryDisk();
         Assert.Equal("", Config(disk, []));
@@ -22,7 +22,7 @@ public sealed class AddMembersTests
     }
 
     [Fact]
-    public void A_changed_server_line_is_published()
+    public void Changing_a_standalone_servers_address_updates_the_config_znode()
     {
         var disk = new MemoryDisk();
         Assert.Contains(

@@ -37,7 +37,7 @@ public class BackupTests
 
     [Theory]
     [InlineData(FormatVersion.Newest), InlineData(FormatVersion.ForTests)]
-    public void Backup_and_restore_keep_the_committed_format_version_and_the_new_cluster_uses_the_newest(uint format)
+    public void Backup_and_restore_preserve_the_format_version_and_the_restored_cluster_upgrades_to_the_newest(uint format)
     {
         var disks = Disks(1);
         Start(disks).Dispose();
@@ -86,7 +86,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void A_single_server_continues_from_a_backup_with_its_sessions_and_in_a_later_epoch()
+    public void A_server_restored_from_a_backup_can_keep_its_sessions_and_starts_in_a_later_epoch()
     {
         var disks = Disks(3);
         SessionId owner;
@@ -126,7 +126,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void Sessions_of_a_backup_end_unless_they_are_kept()
+    public void Restoring_without_keeping_sessions_expires_them_and_deletes_their_ephemerals()
     {
         var disks = Disks(1);
         SessionId owner;
@@ -155,7 +155,7 @@ public class BackupTests
     [InlineData(2, 1)]
     [InlineData(4, 2)]
     [InlineData(5, 4)]
-    public void Members_with_empty_disks_receive_the_state_that_one_of_them_has(int others, int holder)
+    public void A_backup_restored_on_one_member_is_replicated_to_members_with_empty_disks(int others, int holder)
     {
         var backup = Populated();
         var disks = Disks(others + 1 > holder ? others + 1 : holder + 1);
@@ -171,7 +171,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void Ensembles_that_begin_on_copies_of_one_restored_folder_have_different_ids()
+    public void Clusters_started_from_copies_of_one_restored_data_directory_get_different_cluster_ids()
     {
         var backup = Populated();
         MemoryDisk[] Copies() => [Backups.Restore(backup, seed: 1), Backups.Restore(backup, seed: 1), Backups.Restore(backup, seed: 1)];
@@ -181,7 +181,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void Members_with_different_backups_start_no_ensemble()
+    public void Members_restored_from_different_backups_do_not_form_a_cluster()
     {
         var first = Populated();
         MemoryDisk[] disks = [Backups.Restore(first), new(), Backups.Restore(Populated(more: 1))];
@@ -194,7 +194,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void A_member_that_waits_for_an_abandoned_restore_says_so()
+    public void A_member_waiting_for_a_restored_state_logs_that_no_peer_has_it()
     {
         MemoryDisk[] disks = [Backups.Restore(Populated()), new(), Backups.Restore(Populated(more: 1))];
         Assert.Throws<InvalidOperationException>(() => Start(disks));
@@ -210,7 +210,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void A_member_of_the_former_ensemble_prevents_the_start_of_the_new_one_and_is_named()
+    public void An_unwiped_member_of_the_old_cluster_blocks_a_restore_and_is_named_in_the_log()
     {
         var old = Disks(3);
         byte[] backup;
@@ -225,7 +225,7 @@ public class BackupTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void An_isolated_member_gives_no_backup_before_it_has_all_acknowledged_writes(bool leads)
+    public void A_backup_on_a_partitioned_member_waits_until_it_has_all_acknowledged_writes(bool leads)
     {
         var disks = Disks(3);
         using var ensemble = Start(disks);
@@ -243,7 +243,7 @@ public class BackupTests
     }
 
     [Fact]
-    public void A_member_without_a_majority_names_the_missing_members_and_continues_when_they_are_back()
+    public void A_member_without_a_quorum_logs_the_unreachable_members_and_serves_again_once_a_quorum_returns()
     {
         using var ensemble = Start(Disks(3));
         ensemble.Members[0].Kill();

@@ -30,7 +30,7 @@ public sealed class CutoverTests
     private WallTime Now => new(_now.ToUnixTimeMilliseconds());
 
     [Fact]
-    public void Zxids_never_go_back() => Gen.Select(
+    public void Zxids_keep_increasing_across_restores_exports_and_imports() => Gen.Select(
         Gen.Int[0, 10], Gen.Select(Gen.Enum<Way>(), Gen.Int[0, 100], Gen.OneOf(Gen.Int[0, 2_000], Gen.Int[0, 86_400_000])).Array[2, 6])
         .Sample(static (restarts, steps) =>
         {
@@ -47,7 +47,7 @@ public sealed class CutoverTests
         }, iter: 30, threads: 1);
 
     [Fact]
-    public void A_restore_waits_for_the_clock_if_the_restored_ensemble_had_quick_elections()
+    public void Zxids_increase_across_restores_even_if_rapid_elections_outran_the_clock_derived_term()
     {
         Serve([new()]);
         MemoryDisk[] restored = [Restore(0)];
@@ -58,7 +58,7 @@ public sealed class CutoverTests
     }
 
     [Fact]
-    public void A_backup_that_is_far_ahead_of_the_clock_gives_later_zxids_each_time()
+    public void Repeated_restores_of_a_backup_dated_in_the_future_still_produce_increasing_zxids()
     {
         _now = Today.AddYears(5);
         Serve([new()]);
@@ -70,7 +70,7 @@ public sealed class CutoverTests
     }
 
     [Fact]
-    public void A_copy_of_a_restored_folder_that_starts_later_has_later_zxids()
+    public void Zxids_increase_even_if_two_restored_data_directories_are_started_in_reverse_order()
     {
         Serve([new()]);
         var (earlier, later) = (Restore(0), Restore(0));

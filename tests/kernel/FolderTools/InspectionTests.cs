@@ -16,7 +16,7 @@ public class InspectionTests
     private static readonly Settings SmallSegments = new() { SegmentBytes = 12_288, SnapshotsKept = 2 };
 
     [Fact]
-    public void The_inspected_state_is_that_of_the_server()
+    public void Offline_inspection_finds_the_same_state_as_the_running_server()
     {
         var world = ServerWithHistory();
         var inspection = Inspect(world.Disk);
@@ -42,7 +42,7 @@ public class InspectionTests
     }
 
     [Fact]
-    public void An_empty_folder_has_no_state()
+    public void Inspecting_an_empty_data_directory_succeeds_and_finds_no_state()
     {
         var inspection = Inspect(new());
         Assert.True(inspection.IsDone);
@@ -55,7 +55,7 @@ public class InspectionTests
     /// Whichever sectors are corrupt, inspection rejects the data directory if and only if server startup does, and never throws.
     /// </summary>
     [Fact]
-    public void Corruption_is_reported_as_a_start_would_report_it()
+    public void Inspection_reports_the_same_corruption_errors_as_server_startup()
     {
         var history = ServerWithHistory();
         history.Disk.Kill();
@@ -79,7 +79,7 @@ public class InspectionTests
     }
 
     [Fact]
-    public void The_state_before_a_corrupt_record_is_shown()
+    public void Inspection_recovers_the_state_up_to_a_corrupt_journal_record()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -99,7 +99,7 @@ public class InspectionTests
     }
 
     [Fact]
-    public void A_torn_tail_is_not_corruption_and_is_superseded_after_the_next_start()
+    public void Inspection_reports_a_torn_tail_as_torn_not_corrupt_and_as_superseded_after_a_restart()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -129,7 +129,7 @@ public class InspectionTests
     }
 
     [Fact]
-    public void Records_show_their_command_and_path()
+    public void Inspection_reports_the_command_and_path_of_each_journal_record()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();

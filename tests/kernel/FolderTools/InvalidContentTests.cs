@@ -48,7 +48,7 @@ public class InvalidContentTests
 
     [Theory]
     [MemberData(nameof(FlawNames))]
-    public void A_backup_with_an_invalid_record_is_refused_with_the_flaw(string flaw)
+    public void A_backup_with_an_invalid_record_is_rejected_with_a_specific_error(string flaw)
     {
         var reader = Backups.Read(Forged(BackupOf(Populated()), BackupReader.HeaderBytes, Flaws[flaw]));
         Vectors.Says("is intact, but its content is invalid", reader.Refusal);
@@ -60,7 +60,7 @@ public class InvalidContentTests
     [InlineData(1, 0, "znode.Ordinal > ordinal")]
     [InlineData(long.MaxValue, 0, "no room for further siblings")]
     [InlineData(100, 0x1234, "has ephemerals but is not open")]
-    public void A_backup_whose_state_fails_the_audit_is_refused(long ordinal, long owner, string flaw)
+    public void A_backup_whose_state_fails_the_consistency_check_is_rejected(long ordinal, long owner, string flaw)
     {
         var world = Populated();
         Assert.Null(Backups.Read(BackupOf(world)).Refusal);
@@ -125,7 +125,7 @@ public class InvalidContentTests
     }
 
     [Fact]
-    public void An_import_refuses_a_tree_that_fails_the_audit()
+    public void Import_rejects_a_ZooKeeper_snapshot_with_an_inconsistent_tree()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -138,7 +138,7 @@ public class InvalidContentTests
     /// ZooKeeper 3.4 allowed U+007F in znode names.
     /// </summary>
     [Fact]
-    public void An_import_accepts_the_oddities_of_real_files()
+    public void Import_accepts_unordered_siblings_shared_czxids_and_legacy_znode_names()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();

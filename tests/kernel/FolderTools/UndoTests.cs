@@ -14,7 +14,7 @@ public sealed class UndoTests
     private static readonly Limits Small = new() { LogRingBytes = 4 << 20, LogRingEntries = 256 };
 
     [Fact]
-    public void Backups_neither_shorten_the_history_nor_keep_it_from_being_trimmed() => Gen.Bool.Array[1, 90].Sample(static backups =>
+    public void Taking_backups_does_not_change_how_much_log_history_is_retained() => Gen.Bool.Array[1, 90].Sample(static backups =>
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 2 };
         var with = SoloWorld.Serving(settings, Small);
@@ -34,7 +34,7 @@ public sealed class UndoTests
     });
 
     [Fact]
-    public void A_backup_at_any_zxid_has_the_state_at_that_zxid_and_restores_with_a_term_above_all_later_terms() =>
+    public void A_point_in_time_backup_has_the_state_at_its_zxid_and_restores_into_an_unused_higher_term() =>
         Gen.Select(Gen.Int[0, 7].Array[1, 14], Gen.Int[0, 1000]).Sample(static (steps, choice) =>
         {
             var world = SoloWorld.Serving(new() { SnapshotsKept = 15 }, Small);
@@ -65,7 +65,7 @@ public sealed class UndoTests
         });
 
     [Fact]
-    public void A_zxid_that_the_history_lacks_is_refused_with_the_nearest_ones()
+    public void Inspecting_at_a_zxid_missing_from_the_history_fails_and_names_the_nearest_available_zxids()
     {
         var world = SoloWorld.Serving(new() { SnapshotsKept = 1 });
         world.KillAndRestart().Client();
@@ -120,7 +120,7 @@ public sealed class UndoTests
     [Theory]
     [InlineData(Kernel.StateMachine.CommandCodec.HeaderLength)]
     [InlineData(3)]
-    public void An_entry_that_no_server_can_apply_is_named_and_the_state_before_it_can_be_saved(int length)
+    public void An_unappliable_log_entry_is_reported_and_the_preceding_state_can_be_backed_up(int length)
     {
         var world = SoloWorld.Serving();
         world.Client().Create("/kept").Call();

@@ -10,7 +10,7 @@ public class EntryLogTests
     private static readonly Limits Tiny = new() { LogRingBytes = 4096, LogRingEntries = 16 };
 
     [Fact]
-    public void The_ring_agrees_with_a_list_after_any_appends_and_removals()
+    public void The_log_ring_buffer_matches_a_list_model_under_random_appends_and_evictions()
     {
         Gen.Select(Gen.Int[0, 1500], Gen.Int[0, 3]).Array[1, 300].Sample(steps =>
         {
@@ -57,7 +57,7 @@ public class EntryLogTests
     }
 
     [Fact]
-    public void A_repacked_ring_has_the_same_entries_and_can_use_all_free_space()
+    public void Repacking_the_log_ring_buffer_preserves_its_entries_and_makes_all_free_space_usable()
     {
         Gen.Select(Gen.Int[1, 1500], Gen.Int[0, 3]).Array[1, 300].Sample(steps =>
         {
@@ -85,7 +85,7 @@ public class EntryLogTests
     }
 
     [Fact]
-    public void An_empty_ring_accepts_an_entry_of_its_own_size()
+    public void An_empty_log_ring_buffer_accepts_an_entry_as_large_as_its_capacity()
     {
         var log = new EntryLog(Tiny);
         Assert.True(log.Fits(4096));
@@ -97,7 +97,7 @@ public class EntryLogTests
     }
 
     [Fact]
-    public void The_chain_value_of_the_last_removed_entry_is_kept()
+    public void The_log_keeps_the_chained_checksum_of_the_last_evicted_entry()
     {
         var log = new EntryLog(Tiny);
         for (var i = 0; i < 3; i++)

@@ -24,7 +24,7 @@ public sealed class LeaderTimeTests
     }
 
     [Fact]
-    public void The_successor_of_a_leader_whose_clock_was_behind_does_not_count_the_difference_toward_a_TTL()
+    public void A_TTL_does_not_expire_early_because_the_previous_leaders_clock_was_behind()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);

@@ -69,7 +69,7 @@ public class PeerCodecTests
     });
 
     [Fact]
-    public void A_frame_respects_its_limit_but_always_contains_an_entry()
+    public void An_append_frame_stays_within_its_size_limit_unless_a_single_entry_exceeds_it()
     {
         var frame = Append([new byte[100], new byte[100], new byte[100]], bound: 350);
         Assert.True(PeerCodec.TryRead(frame, out var message));
@@ -79,7 +79,7 @@ public class PeerCodecTests
     }
 
     [Fact]
-    public void Any_flipped_bit_is_refused()
+    public void A_peer_frame_with_any_flipped_bit_is_rejected()
     {
         var frame = Append([new byte[30], new byte[3]], bound: int.MaxValue);
         for (var bit = 0; bit < frame.Length * 8; bit++)
@@ -101,7 +101,7 @@ public class PeerCodecTests
     }
 
     [Fact]
-    public void Random_bytes_with_a_valid_checksum_are_refused_or_harmless() =>
+    public void Random_peer_frames_with_a_valid_checksum_do_not_crash_Raft() =>
         Gen.Select(Gen.Byte[0, 45], Gen.Byte.Array[0, 120], Gen.UInt).Sample((kind, body, term) =>
         {
             var world = new RaftWorld(3);
@@ -116,7 +116,7 @@ public class PeerCodecTests
         }, iter: 2000);
 
     [Fact]
-    public void Frames_with_random_numbers_are_harmless() =>
+    public void Peer_messages_with_random_field_values_do_not_crash_Raft() =>
         Gen.Select(Gen.Int[0, 8], Gen.ULong, Gen.ULong, Gen.UInt[0, 6], Gen.UInt[0, 6], Gen.Bool).Sample((which, a, b, term, other, flag) =>
         {
             var world = new RaftWorld(3);

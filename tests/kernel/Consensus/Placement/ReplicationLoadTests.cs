@@ -15,7 +15,7 @@ public class ReplicationLoadTests
     [Theory]
     [InlineData(0, Light, false), InlineData(0, Heavy, true), InlineData(2, Heavy, true)]
     [InlineData(6, Heavy, false), InlineData(6, 2 * Heavy, true)]
-    public void A_leader_counts_as_busy_unless_its_rate_is_low_or_was_carried_without_delay(int quickIntervals, int bytes, bool isBusy)
+    public void A_leader_is_busy_only_at_a_high_send_rate_not_yet_sustained_without_delay(int quickIntervals, int bytes, bool isBusy)
     {
         Run(quickIntervals, Heavy, isQuick: true);
         Run(9, bytes, isQuick: false);
@@ -24,7 +24,7 @@ public class ReplicationLoadTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void A_burst_makes_the_leader_busy_after_idle_time_but_not_after_a_stall(bool wasIdle)
+    public void A_replication_burst_marks_the_leader_busy_after_idle_time_but_not_after_a_network_stall(bool wasIdle)
     {
         Run(6, Heavy, isQuick: true);
         Run(3, 0, isQuick: wasIdle);

@@ -30,7 +30,7 @@ public class MembershipTests
     });
 
     [Fact]
-    public void Equal_memberships_have_equal_bytes_in_any_order() => Everyone.Sample((voters, observers) =>
+    public void Membership_encoding_does_not_depend_on_the_order_of_the_members() => Everyone.Sample((voters, observers) =>
     {
         var backwards = new Membership(voters.AsEnumerable().Reverse().ToArray(), observers.AsEnumerable().Reverse().ToArray());
         Assert.Equal(new Membership(voters, observers).Encode(), backwards.Encode());
@@ -50,7 +50,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void The_encoding_is_as_documented() =>
+    public void Membership_encoding_matches_the_documented_byte_layout() =>
         Assert.Equal("02 02 00 02 01 0500000000000000 0300 61 3A 31 0100 63 07 06 0000000000000000 0000 0000".Replace(
             " ", "", StringComparison.Ordinal),
             Convert.ToHexString(new Membership([new(new(2), "a:1", "c", 5)], [new(new(7))], [new(new(7))]).Encode()));
@@ -81,7 +81,7 @@ public class MembershipTests
     /// Checks every change between memberships of up to three servers, where each server has one of two disk ids, or none yet.
     /// </summary>
     [Fact]
-    public void Majorities_before_and_after_a_change_share_a_disk()
+    public void Quorums_of_consecutive_memberships_always_intersect_in_a_member_with_the_same_disk_id()
     {
         var all = Enumerable.Range(1, 63).Select(Numbered).ToArray();
         foreach (var before in all)
@@ -140,7 +140,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void Truncated_or_extended_bytes_are_refused()
+    public void Membership_decoding_rejects_truncated_input_and_trailing_bytes()
     {
         var bytes = new Membership([NewMember(1), NewMember(2)], [NewMember(3)]).Encode();
         for (var length = 0; length < bytes.Length; length++)
@@ -149,7 +149,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void Decoded_bytes_encode_to_the_same_bytes() =>
+    public void Any_bytes_that_decode_as_a_membership_encode_back_identically() =>
         Gen.Select(Everyone, Gen.Int[0, 400], Gen.Byte, Gen.Byte.Array[0, 40]).Sample((everyone, at, value, random) =>
         {
             var bytes = new Membership(everyone.Voters, everyone.Observers).Encode();

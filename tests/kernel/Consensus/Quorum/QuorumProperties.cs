@@ -25,7 +25,7 @@ public class QuorumProperties
     [InlineData("0 5 9", "5")]
     [InlineData("1 2 3 4", "2")]
     [InlineData("3 1 4 1 5", "3")]
-    public void The_committed_index_is_the_median(string matches, string committed) =>
+    public void The_commit_index_is_the_median_of_the_match_indexes(string matches, string committed) =>
         Assert.Equal(committed == "max" ? LogIndex.Max : new(ulong.Parse(committed)),
             Reached(matches.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(ulong.Parse).ToArray()));
 
@@ -71,7 +71,7 @@ public class QuorumProperties
     }
 
     [Fact]
-    public void A_joint_quorum_without_an_outgoing_configuration_is_that_of_the_incoming_one() =>
+    public void A_joint_quorum_with_no_outgoing_voters_behaves_like_a_simple_majority() =>
         Gen.Select(Matches, Gen.Int[0, 2].Array[0, Quorum.VotersMax]).Sample((matches, word) =>
         {
             var votes = word.Select(vote => (Vote)vote).ToArray();
@@ -104,7 +104,7 @@ public class QuorumProperties
     }
 
     [Fact]
-    public void Arithmetic_allocates_nothing()
+    public void Quorum_calculations_allocate_no_memory()
     {
         ulong[] matches = [5, 3, 9, 1, 7];
         Vote[] votes = [Vote.Granted, Vote.Missing, Vote.Refused];

@@ -22,7 +22,7 @@ public class SlowMemberTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_pre_vote_leads_to_an_election_only_if_the_member_can_still_apply(bool cannotApply)
+    public void A_member_that_cannot_apply_entries_starts_no_election_after_its_pre_vote(bool cannotApply)
     {
         var world = new RaftWorld(3);
         world.Settle();
@@ -50,7 +50,7 @@ public class SlowMemberTests
     }
 
     [Fact]
-    public void A_duplicate_request_for_a_vote_does_not_raise_the_timeout()
+    public void A_duplicate_vote_request_does_not_increase_the_adaptive_election_timeout()
     {
         var voter = new RaftWorld(3)[2];
         var (term, body) = (voter.Raft.Term.Next, new byte[VoteRequest.Bytes]);
@@ -61,7 +61,7 @@ public class SlowMemberTests
     }
 
     [Fact]
-    public void After_a_single_delay_the_leader_stays()
+    public void A_single_process_pause_does_not_trigger_a_leadership_transfer()
     {
         var world = new RaftWorld(3);
         var term = world.Elect(1).Raft.Term;
@@ -110,7 +110,7 @@ public class SlowMemberTests
     }
 
     [Fact]
-    public void A_leader_stays_while_commits_become_slower()
+    public void A_leader_does_not_step_down_when_follower_disks_slow_down_gradually()
     {
         var world = new RaftWorld(3);
         var term = world.Elect(1).Raft.Term;
@@ -120,7 +120,7 @@ public class SlowMemberTests
     }
 
     [Fact]
-    public void A_leader_that_steps_down_without_a_commit_waits_longer_the_next_time()
+    public void A_leader_that_steps_down_because_commits_stalled_doubles_its_election_timeout()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
@@ -151,7 +151,7 @@ public class SlowMemberTests
     /// leading long after they have timed out.
     /// </summary>
     [Fact]
-    public void After_late_replies_leader_and_followers_use_the_same_longer_timeout()
+    public void Network_delays_raise_the_election_timeouts_of_leader_and_followers_together()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);

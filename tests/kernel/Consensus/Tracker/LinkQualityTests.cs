@@ -21,12 +21,12 @@ public class LinkQualityTests
         });
 
     [Fact]
-    public void Three_bad_windows_are_too_few_to_degrade_a_link() => Gen.Int[0, 100_000].Array[0, 30].Sample(static window =>
+    public void A_link_is_not_degraded_after_only_three_bad_sampling_windows() => Gen.Int[0, 100_000].Array[0, 30].Sample(static window =>
         Assert.NotEqual(LinkCondition.Degraded, Link.Healthy().Run(3, window)));
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void Loss_or_congestion_degrades_a_link_until_it_has_been_quick_for_a_while(bool isLossy)
+    public void Packet_loss_or_congestion_marks_a_link_degraded_until_latency_stays_low_again(bool isLossy)
     {
         var link = Link.Healthy();
         var window = isLossy ? Lossy : Congested;
@@ -50,7 +50,7 @@ public class LinkQualityTests
     }
 
     [Fact]
-    public void A_late_host_or_heavy_traffic_at_either_end_is_not_blamed_on_the_link()
+    public void Delay_from_process_pauses_or_heavy_traffic_does_not_mark_a_link_degraded()
     {
         Assert.Equal(LinkCondition.Good, Link.Healthy().Run(9, Congested, lateness: 300));
         Assert.Equal(LinkCondition.Good, Link.Healthy().Run(9, Congested, new() { Lateness = TimeSpan.FromMilliseconds(60) }));
@@ -76,7 +76,7 @@ public class LinkQualityTests
     }
 
     [Fact]
-    public void The_rate_of_the_peer_clock_does_not_change_a_round_trip() =>
+    public void Peer_clock_drift_does_not_affect_the_measured_round_trip_time() =>
         Gen.Select(Gen.Double[0.5, 2], Gen.Int[0, 400]).Sample(static (rate, roundTrip) =>
         {
             var link = Link.Healthy();
@@ -86,7 +86,7 @@ public class LinkQualityTests
         });
 
     [Fact]
-    public void A_sample_lies_between_the_round_trips_of_the_last_two_probes() =>
+    public void An_RTT_sample_lies_between_the_round_trip_times_of_the_last_two_probes() =>
         Gen.Select(Gen.Int[0, 400], Gen.Int[0, 400], Gen.Int[0, 400], Gen.Int[1, 500]).Sample(static (outbound, first, second, echoedAt) =>
         {
             var quality = new LinkQuality();
@@ -98,7 +98,7 @@ public class LinkQualityTests
 
     [Theory]
     [InlineData(500, 600), InlineData(0, 0), InlineData(-500, 100)]
-    public void A_repeated_echo_or_a_duplicate_or_reordered_probe_gives_no_sample(int sentAt, int echoAge)
+    public void Stale_duplicate_or_reordered_link_probes_produce_no_RTT_sample(int sentAt, int echoAge)
     {
         var quality = new LinkQuality();
         quality.Receive(new() { SentAt = At(0), Echo = Instant.Never }, isBusy: false, At(0));
@@ -108,7 +108,7 @@ public class LinkQualityTests
     }
 
     [Fact]
-    public void A_restarted_member_learns_the_condition_from_the_other_end()
+    public void A_restarted_member_learns_from_its_peer_that_their_link_is_degraded()
     {
         var survivor = Link.Healthy();
         survivor.Run(4, Congested);
@@ -117,7 +117,7 @@ public class LinkQualityTests
     }
 
     [Fact]
-    public void Any_probe_can_be_encoded_again_and_received() => Gen.Byte.Array[LinkProbe.Bytes].Sample(static body =>
+    public void Random_link_probes_roundtrip_and_are_safe_to_receive() => Gen.Byte.Array[LinkProbe.Bytes].Sample(static body =>
     {
         var probe = LinkProbe.Read(body);
         var copy = new byte[LinkProbe.Bytes];
@@ -130,7 +130,7 @@ public class LinkQualityTests
     });
 
     [Fact]
-    public void An_echo_from_the_future_gives_no_sample()
+    public void A_link_probe_that_echoes_a_future_timestamp_produces_no_RTT_sample()
     {
         var quality = new LinkQuality();
         quality.Receive(new() { SentAt = At(0), Echo = Instant.Never }, isBusy: false, At(0));

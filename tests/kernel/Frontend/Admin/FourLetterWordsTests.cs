@@ -48,11 +48,11 @@ public class FourLetterWordsTests
     }
 
     [Fact]
-    public void Without_requests_the_average_has_one_decimal() =>
+    public void Srvr_shows_the_average_latency_as_zero_with_one_decimal_before_any_request() =>
         Assert.Contains("Latency min/avg/max: 0/0.0/0\n", Answer("srvr"));
 
     [Fact]
-    public void A_leader_also_shows_the_sizes_of_its_proposals()
+    public void Srvr_and_mntr_show_proposal_sizes_on_a_leader()
     {
         _view.Mode = "leader";
         Assert.EndsWith("Node count: 5\nProposal sizes last/min/max: -1/-1/-1\n", Answer("srvr"));
@@ -73,7 +73,7 @@ public class FourLetterWordsTests
     [Theory]
     [InlineData("srvr")]
     [InlineData("stat")]
-    public void A_member_also_shows_its_role_in_the_ensemble(string word)
+    public void Srvr_stat_and_mntr_show_a_cluster_members_role_term_and_lag(string word)
     {
         (_view.Mode, _view.Ensemble) = (
             "follower", new(new(7), Lag: 12, Rounds: 345, Followers: 0, SyncedFollowers: 0, TimeSpan.FromMilliseconds(650)));
@@ -123,7 +123,7 @@ public class FourLetterWordsTests
     }
 
     [Fact]
-    public void Dump_groups_sessions_by_the_second_of_their_deadline() =>
+    public void Dump_groups_sessions_by_expiry_time_rounded_to_seconds() =>
         Assert.Equal("""
             SessionTracker dump:
             Session Sets (2)/(3):
@@ -158,7 +158,7 @@ public class FourLetterWordsTests
 
     [Theory]
     [InlineData("/missing", true), InlineData("/\u001b[2J", false), InlineData("/a\nb", false)]
-    public void A_watched_text_is_shown_only_if_it_is_a_valid_path(string watched, bool isShown) =>
+    public void Watch_listings_hide_watched_paths_that_are_not_valid_znode_paths(string watched, bool isShown) =>
         Assert.Equal(isShown, new CallerAccess(new FrontWorld().Machine.Tree, [], skipAcl: false).MaySee(Encoding.UTF8.GetBytes(watched)));
 
     [Fact]
@@ -174,7 +174,7 @@ public class FourLetterWordsTests
     }
 
     [Fact]
-    public void The_trace_mask_is_stored_and_shown()
+    public void Stmk_sets_the_trace_mask_and_gtmk_returns_it()
     {
         Assert.Equal("306", Answer("gtmk"));
         byte[] request = [.. "stmk"u8, 0, 0, 0, 0, 0, 0, 0, 0];
@@ -192,7 +192,7 @@ public class FourLetterWordsTests
     }
 
     [Fact]
-    public void The_digest_log_drops_the_oldest_digest()
+    public void The_digest_history_keeps_only_the_newest_128_digests()
     {
         for (var counter = 0u; counter < 200; counter++)
             _view.Digests.Applied(new(new(1), counter * DigestLog.Interval), default);
@@ -234,14 +234,14 @@ public class FourLetterWordsTests
     [InlineData("isro", "null")]
     [InlineData("ruok", "imok")]
     [InlineData("gtmk", "306")]
-    public void A_server_that_is_not_serving_says_so(string word, string answer)
+    public void Four_letter_words_give_ZooKeepers_answers_while_the_server_is_not_serving(string word, string answer)
     {
         _view.IsServing = false;
         Assert.Equal(answer, Answer(word));
     }
 
     [Fact]
-    public void A_word_that_is_not_allowed_is_refused_and_has_no_effect()
+    public void A_four_letter_word_outside_the_whitelist_is_rejected_and_not_executed()
     {
         var words = new FourLetterWords(new(), new());
         var arena = new Arena();
@@ -260,7 +260,7 @@ public class FourLetterWordsTests
     [InlineData("RUOK")]
     [InlineData("ruo")]
     [InlineData("")]
-    public void Unknown_words_are_not_answered(string word)
+    public void Unknown_four_letter_words_get_no_response(string word)
     {
         var arena = new Arena();
         Assert.False(new FourLetterWords(_settings, _limits).TryAnswer(Encoding.ASCII.GetBytes(word), _view, new(arena), static _ => true));
@@ -268,7 +268,7 @@ public class FourLetterWordsTests
     }
 
     [Fact]
-    public void Long_lists_are_cut_and_say_how_much_is_missing()
+    public void Long_watch_listings_are_truncated_with_a_count_of_the_omitted_entries()
     {
         _view.ManyWatches = _limits.ListingLines + 5;
         Assert.EndsWith("\n\t0x3\n... and 5 more\n\n", Answer("wchp"));
@@ -293,7 +293,7 @@ public class FourLetterWordsTests
     }
 
     [Fact]
-    public void Dates_have_the_format_of_Java()
+    public void Admin_output_formats_dates_like_Java()
     {
         var arena = new Arena();
         new AdminText(arena).Date(new(0)).Line().Date(new(951_782_400_000)).Line().Date(new(long.MaxValue)).Line().Date(new(-5));
@@ -310,7 +310,7 @@ public class FourLetterWordsTests
     [InlineData(100_000, "10.0")]
     [InlineData(27692, "2.7692")]
     [InlineData(1, "0.0001")]
-    public void Averages_have_one_to_four_decimals(long tenThousandths, string text)
+    public void Admin_output_formats_averages_with_one_to_four_decimals(long tenThousandths, string text)
     {
         var arena = new Arena();
         new AdminText(arena).Decimal(tenThousandths);

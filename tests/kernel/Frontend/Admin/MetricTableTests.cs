@@ -30,7 +30,7 @@ public class MetricTableTests
     public static TheoryData<string> Counted => [.. Fields.Select(static one => one.Name)];
 
     [Fact]
-    public void Names_are_unique()
+    public void Metric_names_are_unique()
     {
         Assert.Distinct(Metrics.All.Select(static metric => metric.Name));
         Assert.Distinct(Metrics.All.Select(static metric => metric.Instrument).OfType<string>());
@@ -38,7 +38,7 @@ public class MetricTableTests
     }
 
     [Theory, MemberData(nameof(Counted))]
-    public void Every_counter_has_a_row_and_srst_resets_it(string name)
+    public void Every_server_statistic_appears_in_mntr_and_can_be_reset(string name)
     {
         var before = Mntr();
         Count(typeof(ServerStatistics).GetField(name)!);
@@ -52,7 +52,7 @@ public class MetricTableTests
     /// anywhere.
     /// </summary>
     [Fact]
-    public void Published_names_and_formats_stay_as_they_are()
+    public void Mntr_metric_names_and_formats_stay_backward_compatible()
     {
         foreach (var field in Fields)
             Count(field);

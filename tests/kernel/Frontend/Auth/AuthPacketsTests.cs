@@ -14,7 +14,7 @@ public sealed class AuthPacketsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_packet_without_its_password_has_the_same_result(bool isBeforeGrant)
+    public void An_auth_packet_has_the_same_result_after_its_password_is_replaced_by_a_hash(bool isBeforeGrant)
     {
         var sasl = RequestFrames.Request(1, OpCode.Sasl, static writer => writer.Buffer("\0bob\0secret!"u8));
         byte[][] packets =
@@ -36,7 +36,7 @@ public sealed class AuthPacketsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_client_that_knows_only_the_hash_does_not_get_the_identity(bool isBeforeGrant)
+    public void A_client_cannot_authenticate_with_a_stolen_password_hash(bool isBeforeGrant)
     {
         var stolen = WithoutPassword(RequestFrames.Auth("digest", "bob:secret"));
         var bob = Result(stolen, isHashed: true, isBeforeGrant);

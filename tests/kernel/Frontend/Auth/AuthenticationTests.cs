@@ -34,7 +34,7 @@ public class AuthenticationTests
     [Theory]
     [InlineData(OpCode.Auth)]
     [InlineData(OpCode.Sasl)]
-    public void A_truncated_packet_closes_the_connection_without_a_reply(OpCode op)
+    public void A_truncated_auth_or_SASL_packet_closes_the_connection_without_a_reply(OpCode op)
     {
         var client = _world.Client();
         client.Send(RequestFrames.Request(1, op, w => w.Int(5)));
@@ -43,7 +43,7 @@ public class AuthenticationTests
     }
 
     [Fact]
-    public void Sasl_is_answered_with_a_null_token()
+    public void A_SASL_request_gets_a_null_token_when_SASL_is_not_configured()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Request(1, OpCode.Sasl, w => w.Buffer("token"u8)));
@@ -58,7 +58,7 @@ public class AuthenticationTests
     /// second SASL packet must fail.
     /// </summary>
     [Fact]
-    public void A_client_that_requires_sasl_is_refused()
+    public void A_second_SASL_request_fails_when_SASL_is_not_configured()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Request(1, OpCode.Sasl, w => w.Buffer([])), RequestFrames.Request(2, OpCode.Sasl, w => w.Buffer([])));
@@ -68,7 +68,7 @@ public class AuthenticationTests
     }
 
     [Fact]
-    public void Identities_beyond_the_limit_fail()
+    public void Auth_fails_when_a_connections_identities_exceed_IdentityBytes()
     {
         var world = new FrontWorld(limits: new() { IdentityBytes = 200 });
         var client = world.Client();
@@ -82,7 +82,7 @@ public class AuthenticationTests
     }
 
     [Fact]
-    public void With_enforced_authentication_no_other_request_is_served_before_it()
+    public void Requests_before_authentication_are_rejected_when_an_auth_scheme_is_required()
     {
         var world = new FrontWorld(new() { RequiredSchemes = ["digest"] });
         var (unauthenticated, authenticated) = (world.Client(), world.Client());
@@ -110,7 +110,7 @@ public class AuthenticationTests
     }
 
     [Fact]
-    public void An_ensemble_without_a_name_accepts_every_name_and_adds_no_identity()
+    public void Ensemble_auth_accepts_any_name_and_adds_no_identity_if_the_configured_name_list_is_empty()
     {
         var client = new FrontWorld(new() { EnsembleNames = [] }).Client();
         client.Send(RequestFrames.Auth("ensemble", "shop"));

@@ -19,7 +19,7 @@ public class IdentityTests
         Assert.Equal([("digest", Bob)], Authenticate(new(), "digest", "bob:pw"));
 
     [Fact]
-    public void The_digest_of_a_second_user_matches_the_hash_recorded_from_ZooKeeper() =>
+    public void A_digest_identity_matches_the_hash_recorded_from_ZooKeeper() =>
         Assert.Equal([("digest", "al:fKtAHC6fTLoDdFuIQU4BtaYPDtY=")], Authenticate(new(), "digest", "al:pw2"));
 
     [Theory]
@@ -36,7 +36,7 @@ public class IdentityTests
     }
 
     [Fact]
-    public void The_hash_covers_the_raw_bytes_even_if_they_are_not_valid_text() =>
+    public void Digest_auth_hashes_the_raw_credential_bytes_even_if_they_are_not_valid_UTF8() =>
         Gen.Byte.Array[0, 100].Sample(credentials =>
         {
             var appended = new Arena();
@@ -48,7 +48,7 @@ public class IdentityTests
         });
 
     [Fact]
-    public void The_hash_algorithm_can_be_configured()
+    public void The_digest_auth_hash_algorithm_is_configurable()
     {
         var bytes = "bob:pw"u8;
         Assert.Equal([("digest", "bob:" + Convert.ToBase64String(SHA256.HashData(bytes)))],
@@ -60,7 +60,7 @@ public class IdentityTests
     }
 
     [Fact]
-    public void An_identity_is_kept_once_and_two_passwords_are_two_identities()
+    public void Repeated_digest_auth_adds_an_identity_only_if_the_password_differs()
     {
         Assert.Equal([], Authenticate(new(), "digest", "bob:pw", ("digest", Bob)));
         Assert.Single(Authenticate(new(), "digest", "bob:other", ("digest", Bob)));
@@ -83,14 +83,14 @@ public class IdentityTests
     [InlineData("auth")]
     [InlineData("nosuch")]
     [InlineData("")]
-    public void Schemes_that_clients_cannot_prove_fail(string scheme) =>
+    public void Auth_packets_with_unknown_or_ACL_only_schemes_are_rejected(string scheme) =>
         Assert.Null(TryAuthenticate(new() { SuperDigest = SuperSecret }, scheme, "anyone"));
 
     [Fact]
-    public void Digest_fails_when_it_is_disabled() => Assert.Null(TryAuthenticate(new() { DigestEnabled = false }, "digest", "bob:pw"));
+    public void Digest_auth_fails_when_disabled() => Assert.Null(TryAuthenticate(new() { DigestEnabled = false }, "digest", "bob:pw"));
 
     [Fact]
-    public void Ip_is_accepted_without_effect() => Assert.Equal([], Authenticate(new(), "ip", "10.0.0.1", ("ip", "127.0.0.1")));
+    public void Ip_auth_succeeds_but_adds_no_identity() => Assert.Equal([], Authenticate(new(), "ip", "10.0.0.1", ("ip", "127.0.0.1")));
 
     [Fact]
     public void X509_succeeds_if_the_host_has_verified_a_certificate()
@@ -100,7 +100,7 @@ public class IdentityTests
     }
 
     [Fact]
-    public void Identities_verified_by_the_host_are_added_once_and_the_super_subject_is_super()
+    public void Certificate_identities_are_deduplicated_and_the_SuperX509_subject_becomes_superuser()
     {
         var settings = new Settings { SuperX509 = "CN=root" };
         Assert.Equal([("x509", "CN=al")], Vouch(settings, [("x509", "CN=al"), ("x509", "CN=al")], ("ip", "127.0.0.1")));
@@ -111,7 +111,7 @@ public class IdentityTests
     }
 
     [Fact]
-    public void Identities_are_appended_after_the_existing_content_of_the_arena()
+    public void TryAuthenticate_appends_identities_without_overwriting_its_output_buffer()
     {
         var arena = new Arena(4);
         arena.Append("before"u8);

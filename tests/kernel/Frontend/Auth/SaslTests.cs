@@ -13,7 +13,7 @@ public class SaslTests
     private const string NullToken = "FFFFFFFF";
 
     [Fact]
-    public void Each_step_is_answered_with_its_token_and_the_last_one_adds_the_identity()
+    public void Each_SASL_step_replies_with_the_server_token_and_the_final_step_adds_the_identity()
     {
         var world = new FrontWorld();
         var client = world.Client();
@@ -27,7 +27,7 @@ public class SaslTests
     }
 
     [Fact]
-    public void The_last_token_of_Kerberos_is_null_and_ends_the_exchange()
+    public void A_Kerberos_exchange_ends_with_a_null_token_and_further_SASL_packets_fail()
     {
         var world = new FrontWorld();
         var client = world.Client();
@@ -57,7 +57,7 @@ public class SaslTests
     [InlineData(true, "", ErrorCode.Ok)]
     [InlineData(true, "digest", ErrorCode.Ok)]
     [InlineData(true, "sasl", ErrorCode.SessionClosedRequireSaslAuth)]
-    public void A_failure_closes_the_connection_unless_it_is_tolerated(bool isTolerated, string required, ErrorCode error)
+    public void Failed_SASL_closes_the_connection_unless_failures_are_allowed(bool isTolerated, string required, ErrorCode error)
     {
         var world = new FrontWorld(new() { ServesAfterFailedSasl = isTolerated, RequiredSchemes = required.Length > 0 ? [required] : [] });
         var client = world.Client();
@@ -73,7 +73,7 @@ public class SaslTests
     }
 
     [Fact]
-    public void An_existing_identity_is_kept_once()
+    public void Repeating_a_SASL_login_does_not_duplicate_identities()
     {
         var world = new FrontWorld(new() { SuperSasl = ["bob", "bob"] });
         var client = world.Client();
@@ -83,7 +83,7 @@ public class SaslTests
     }
 
     [Fact]
-    public void An_identity_beyond_the_limit_is_refused()
+    public void A_SASL_identity_that_exceeds_IdentityBytes_fails_authentication()
     {
         var world = new FrontWorld(limits: new() { IdentityBytes = 200 });
         var client = world.Client();
@@ -93,7 +93,7 @@ public class SaslTests
     }
 
     [Fact]
-    public void Where_sasl_is_required_other_requests_are_served_after_it()
+    public void Requests_are_served_after_a_required_SASL_login_succeeds()
     {
         var world = new FrontWorld(new() { RequiredSchemes = ["sasl"] });
         var client = world.Client();
@@ -103,7 +103,7 @@ public class SaslTests
     }
 
     [Fact]
-    public void A_step_for_a_connection_that_has_ended_is_dropped()
+    public void A_SASL_result_for_a_closed_connection_is_ignored()
     {
         var world = new FrontWorld();
         var client = world.Client();

@@ -30,7 +30,7 @@ public sealed class VerifiedIdentityTests
     /// user. The test client also sets that field itself, to check that it cannot be forged.
     /// </summary>
     [Fact]
-    public void A_client_is_served_only_if_its_first_credentials_are_a_listed_digest_or_the_super_digest() =>
+    public void With_RequiresVerifiedIdentity_the_first_credentials_must_match_a_configured_user_or_the_superuser() =>
         Gen.Select(Packet.Array[0, 5], Gen.Byte[0, 1], Gen.Bool, Gen.Bool).Sample(static (packets, type, isHashed, isBeforeGrant) =>
         {
             var world = new FrontWorld(Closed);
@@ -57,7 +57,7 @@ public sealed class VerifiedIdentityTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void Only_a_client_that_has_logged_in_may_send_any_number_of_auth_packets(bool logsIn)
+    public void Exceeding_LoginPacketsMax_auth_packets_closes_only_an_unauthenticated_connection(bool logsIn)
     {
         var world = new FrontWorld(Closed);
         var client = world.Open();

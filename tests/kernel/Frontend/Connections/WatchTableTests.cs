@@ -17,7 +17,7 @@ public class WatchTableTests
         [.. Enumerable.Range(0, 12).Select(i => Encoding.UTF8.GetBytes("/" + new string((char)('a' + i), i * i * i * 5 + i)))];
 
     [Fact]
-    public void The_table_behaves_like_a_dictionary_of_pairs() => Gen.Select(
+    public void The_watch_table_matches_a_dictionary_model_under_random_operations() => Gen.Select(
         Gen.Enum<Do>(), Gen.Int[0, 4], Gen.Int[0, 11], Gen.Int[1, 15]).Array[1, 300].Sample(steps =>
         {
             var table = new WatchTable(hashKey: 11);
@@ -44,7 +44,7 @@ public class WatchTableTests
     }
 
     [Fact]
-    public void Shrinking_releases_the_free_slots_and_keeps_each_watch_in_its_order() => Gen.Int[2, 50].Array[3].Sample(static distances =>
+    public void Shrinking_the_watch_table_frees_memory_and_preserves_watch_order() => Gen.Int[2, 50].Array[3].Sample(static distances =>
     {
         var table = new WatchTable(hashKey: 5);
         var kept = new List<byte[]>();
@@ -72,11 +72,11 @@ public class WatchTableTests
     }, iter: 10);
 
     [Fact]
-    public void The_accounted_size_of_a_watch_and_a_path_equals_their_slot_plus_their_hash_bucket() => Assert.Equal(
+    public void Watch_and_path_memory_accounting_matches_the_struct_size_plus_one_hash_bucket() => Assert.Equal(
         (Unsafe.SizeOf<Watch>() + sizeof(int), Unsafe.SizeOf<WatchedPath>() + sizeof(int)), (WatchTable.WatchBytes, WatchPaths.SlotBytes));
 
     [Fact]
-    public void A_steady_load_allocates_nothing()
+    public void Repeatedly_adding_and_removing_watches_allocates_no_memory()
     {
         var table = new WatchTable(hashKey: 1);
         Churn(table);

@@ -13,7 +13,7 @@ public class PendingReplyTests
     private const ulong Reader = 1000;
 
     [Fact]
-    public void Long_listings_are_handed_over_before_their_batch_ends()
+    public void Large_four_letter_word_replies_are_passed_to_the_host_before_the_batch_ends()
     {
         var world = SoloWorld.Serving(new() { FourLetterWordsAllowed = ["dump"] });
         world.Client().Ephemeral("/" + new string('a', 1_000_000)).Call();
@@ -33,7 +33,7 @@ public class PendingReplyTests
     }
 
     [Fact]
-    public void The_missed_events_of_many_clients_are_handed_over_in_slices()
+    public void Missed_watch_events_for_many_clients_are_passed_to_the_host_in_bounded_chunks()
     {
         const int paths = 50_000, eventBytes = 33;
         var world = SoloWorld.Serving();
@@ -58,7 +58,7 @@ public class PendingReplyTests
     }
 
     [Fact]
-    public void Long_syncs_are_handed_over_in_slices_and_keep_their_place_among_the_replies()
+    public void Large_sync_replies_are_passed_to_the_host_in_bounded_chunks_and_in_order()
     {
         var world = SoloWorld.Serving();
         var clients = Enumerable.Range(0, 8).Select(_ => world.Client()).ToArray();
@@ -76,7 +76,7 @@ public class PendingReplyTests
     }
 
     [Fact]
-    public void A_read_only_client_that_does_not_read_gets_its_answers_when_it_reads_again()
+    public void In_read_only_mode_replies_to_a_stalled_client_wait_until_its_socket_drains()
     {
         var world = new ServerWorld(3, 0, new() { ReadOnlyMode = true, LinearizableReads = true }, new(), (_, _) => { }, _ => { });
         world.Elect(1);

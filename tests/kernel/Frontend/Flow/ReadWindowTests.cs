@@ -9,7 +9,7 @@ public class ReadWindowTests
     private readonly FrontWorld _world = new(limits: new() { AnswerBytesPerBatch = 4000, ReadWindowMax = 8 });
 
     [Fact]
-    public void The_window_grows_while_replies_are_small()
+    public void The_read_window_doubles_up_to_its_maximum_while_replies_are_small()
     {
         var client = _world.Client();
         Gets(client, 40);
@@ -22,7 +22,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void A_connection_gets_its_share_of_a_batch_and_continues_in_the_next()
+    public void A_heavy_reader_is_spread_over_several_batches_and_does_not_delay_other_clients()
     {
         var (greedy, modest) = (_world.Client(), _world.Client());
         greedy.Call(RequestFrames.Create(1, "/big", new('d', 3000)));
@@ -40,7 +40,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void A_write_behind_more_reads_than_the_window_is_proposed_when_they_are_answered()
+    public void A_write_is_not_proposed_until_the_reads_before_it_fit_in_the_read_window()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Create(1, "/a", "0"));
@@ -57,7 +57,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void A_client_that_does_not_read_gets_only_the_replies_in_its_window()
+    public void A_client_with_a_stalled_socket_gets_replies_only_for_reads_already_in_its_read_window()
     {
         var client = _world.Client();
         Gets(client, 6);
@@ -74,7 +74,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void Writes_of_a_client_that_does_not_read_are_applied()
+    public void Writes_are_still_applied_for_a_client_that_is_not_reading_its_replies()
     {
         var client = _world.Client();
         _world.Front.Stalled(client.Id);
@@ -84,7 +84,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void Stalled_and_drained_notices_are_ignored_if_repeated_or_about_a_closed_connection()
+    public void Socket_stalled_and_drained_signals_are_ignored_if_repeated_or_for_a_closed_connection()
     {
         var (client, gone) = (_world.Client(), _world.Client());
         _world.Close(gone);
@@ -104,7 +104,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void Unread_replies_do_not_count_toward_the_limit_on_all_requests()
+    public void Requests_of_a_stalled_client_do_not_count_toward_RequestsOutstanding()
     {
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 6, RequestsOutstanding = 6 });
         var (stalled, other) = (world.Client(), world.Client());
@@ -119,7 +119,7 @@ public class ReadWindowTests
     }
 
     [Fact]
-    public void Writes_queued_after_reads_outside_the_window_are_still_applied_when_the_client_disconnects()
+    public void Writes_queued_behind_deferred_reads_are_still_applied_after_the_client_disconnects()
     {
         var (client, other) = (_world.Client(), _world.Client());
         Gets(client, 10);

@@ -31,7 +31,7 @@ public class ReplyCacheTests
             Run(batches, new() { ListBytes = limit }), Run(batches, new() { ListBytes = limit, CachedListBytes = 1 })));
 
     [Fact]
-    public void Each_version_of_a_list_is_encoded_once_for_all_clients_and_all_kinds_of_reads()
+    public void A_large_child_list_is_encoded_once_and_reused_until_the_children_change()
     {
         const int Children = 500;
         var world = new FrontWorld();
@@ -57,7 +57,7 @@ public class ReplyCacheTests
 
     [Theory]
     [InlineData(OpCode.GetData), InlineData(OpCode.GetChildren), InlineData(OpCode.GetChildren2)]
-    public void A_cached_reply_needs_the_permission_to_read(OpCode op)
+    public void The_reply_cache_does_not_bypass_ACL_checks(OpCode op)
     {
         var world = new FrontWorld();
         var (owner, other) = (world.Client(), world.Client());
@@ -72,7 +72,7 @@ public class ReplyCacheTests
     }
 
     [Fact]
-    public void The_cache_is_counted_and_stays_within_twice_its_limit()
+    public void Reply_cache_memory_is_accounted_for_and_stays_within_twice_ListBytes()
     {
         const int Limit = 1 << 20;
         var world = Kits.SoloWorld.Serving(new(), new() { ListBytes = Limit });

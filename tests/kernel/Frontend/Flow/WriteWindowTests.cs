@@ -24,7 +24,7 @@ public class WriteWindowTests
 
     [Theory]
     [InlineData(0.5, 1), InlineData(2, 1), InlineData(10, 1), InlineData(2, 3), InlineData(10, 3)]
-    public void The_queue_stays_near_100_ms_at_any_speed(double speed, int writers)
+    public void The_write_window_keeps_latency_near_100_ms_at_any_log_throughput(double speed, int writers)
     {
         _writesPerMillisecond = speed;
         Start();
@@ -63,7 +63,7 @@ public class WriteWindowTests
     }
 
     [Fact]
-    public void A_member_that_begins_later_gets_its_share()
+    public void A_member_that_starts_writing_later_gets_a_fair_share_of_the_throughput()
     {
         Start();
         Run(5000, writers: 1);

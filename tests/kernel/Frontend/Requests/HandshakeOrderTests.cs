@@ -31,7 +31,7 @@ public class HandshakeOrderTests
     /// </summary>
     [Theory]
     [InlineData(0u), InlineData(1u), InlineData(1000u), InlineData(1u << 20)]
-    public void A_caller_without_the_password_starts_no_term_and_keeps_no_dead_session_alive(uint termsAhead)
+    public void Forged_connect_requests_neither_start_a_new_term_nor_keep_a_dead_session_alive(uint termsAhead)
     {
         var world = SoloWorld.Serving();
         var term = world.Server.Term;
@@ -50,7 +50,7 @@ public class HandshakeOrderTests
     }
 
     [Fact]
-    public void A_wrong_password_does_not_affect_the_connection_of_the_session()
+    public void A_connect_request_with_a_wrong_password_does_not_disconnect_the_sessions_owner()
     {
         var world = SoloWorld.Serving();
         var owner = world.Client();
@@ -76,7 +76,7 @@ public class HandshakeOrderTests
     }
 
     [Fact]
-    public void Earlier_writes_of_the_old_connection_are_applied_before_the_new_one_is_answered()
+    public void On_reconnect_pending_writes_from_the_old_connection_are_applied_before_new_requests()
     {
         var world = SoloWorld.Serving();
         var owner = world.Client();
@@ -108,7 +108,7 @@ public class HandshakeOrderTests
     }
 
     [Fact]
-    public void A_session_that_ends_during_a_reattach_is_refused()
+    public void A_reconnect_is_rejected_if_the_session_closes_while_it_is_pending()
     {
         var world = SoloWorld.Serving();
         var owner = world.Client();
@@ -132,7 +132,7 @@ public class HandshakeOrderTests
     }
 
     [Fact]
-    public void A_close_from_an_old_attachment_closes_nothing()
+    public void CloseSession_from_a_superseded_connection_fails_with_SessionMoved()
     {
         var driver = new MachineDriver();
         var session = driver.OpenSession();

@@ -25,13 +25,13 @@ public class HandshakeTests
     [InlineData(-7, 4000)]
     [InlineData(4001, 4001)]
     [InlineData(int.MaxValue, 40_000)]
-    public void The_timeout_is_clamped(int asked, int granted)
+    public void The_requested_session_timeout_is_clamped_to_the_configured_range(int asked, int granted)
     {
         Assert.Equal(granted, _world.Client(asked).Timeout);
     }
 
     [Fact]
-    public void A_new_session_takes_a_zxid_and_a_reattach_none()
+    public void Creating_a_session_consumes_a_zxid_but_reconnecting_does_not()
     {
         var zxid = _world.Machine.Zxid.Value;
         var first = _world.Client();
@@ -43,7 +43,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void A_truncated_request_closes_the_connection_without_a_reply()
+    public void A_truncated_connect_request_closes_the_connection_without_a_reply()
     {
         var whole = RequestFrames.Connect(readOnly: null);
         for (var length = 0; length < whole.Length; length++)
@@ -118,7 +118,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void Writes_in_flight_on_the_old_connection_are_applied_and_sequence_numbers_restart()
+    public void After_a_reconnect_in_flight_writes_are_applied_and_new_writes_are_not_mistaken_for_duplicates()
     {
         var old = _world.Client();
         old.Send(RequestFrames.Create(1, "/a"), RequestFrames.Create(2, "/b"));
@@ -163,7 +163,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void The_last_applied_of_two_concurrent_reattaches_keeps_its_connection()
+    public void Of_two_concurrent_reconnects_to_a_session_the_one_applied_last_wins()
     {
         var first = _world.Client();
         var (a, b) = (_world.Open(), _world.Open());
@@ -177,7 +177,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void A_session_attached_through_another_member_loses_its_connection_here()
+    public void A_connection_is_closed_when_its_session_moves_to_another_member()
     {
         var client = _world.Client();
         var body = new byte[20];
@@ -199,7 +199,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void A_session_opened_after_its_connection_has_closed_has_no_connection()
+    public void A_session_is_still_created_if_its_client_disconnects_during_the_handshake()
     {
         var client = _world.Open();
         client.Send(RequestFrames.Connect());
@@ -223,7 +223,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void A_silent_connection_is_closed_in_time_and_an_active_one_is_not()
+    public void HandshakeTimeout_closes_only_connections_that_have_not_sent_a_connect_request()
     {
         var (silent, speaking) = (_world.Open(), _world.Client());
         Assert.Equal(_world.Now.Instant + _world.Settings.HandshakeTimeout, _world.Front.NextDeadline);
@@ -249,7 +249,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void A_shorter_timeout_applies_from_the_first_request_after_its_grant()
+    public void A_shorter_session_timeout_takes_effect_with_the_first_request_after_the_connect_response()
     {
         var first = _world.Client(20_000);
         var second = _world.Open();
@@ -262,7 +262,7 @@ public class HandshakeTests
     }
 
     [Fact]
-    public void A_reattach_touches_the_session_at_once_if_the_password_is_right()
+    public void A_reconnect_extends_the_session_deadline_immediately_but_only_with_the_right_password()
     {
         var client = _world.Client(8000);
         _world.Wait(5000);
