@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>Scheduled backups, and the value "restore".</summary>
+/// <summary>End-to-end tests of the Helm chart's scheduled backups, and of restoring one with <c>--set restore</c>.</summary>
 public sealed class BackupStories
 {
     [Fact]

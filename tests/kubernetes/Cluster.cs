@@ -2,12 +2,12 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>The node of the cluster, on which this program runs.</summary>
+/// <summary>Helpers for running commands on the test Kubernetes cluster's only node, where these tests also run.</summary>
 internal static class Cluster
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
-    /// <summary>The folder hosts/deploy.</summary>
+    /// <summary>The path of the repository's hosts/deploy directory, which holds the Helm chart and example manifests.</summary>
     public static string Deploy => $"{Environment.GetEnvironmentVariable("REPO")}/hosts/deploy";
 
     public static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -16,10 +16,12 @@ internal static class Cluster
 
     public static void Note(string text) => TestContext.Current.TestOutputHelper!.WriteLine($"{Now:HH:mm:ss} {text}");
 
-    /// <summary>Runs a command in the folder of the cluster's state. Returns its exit code and its output, including errors.</summary>
+    /// <summary>
+    /// Runs a bash command in the test cluster's state directory. Returns its exit code and its combined stdout and stderr.
+    /// </summary>
     public static Task<(int Exit, string Output)> Shell(string command)
     {
-        // Outside the test cluster, kubectl could be pointing at a production cluster.
+        // Refuse to run unless KUBECONFIG names the test cluster. Otherwise kubectl could act on a production cluster.
         var state = Environment.GetEnvironmentVariable("STATE");
         var isInside = Environment.GetEnvironmentVariable("KUBECONFIG") == $"{state}/kubeconfig";
         Assert.True(isInside, "Start the stories by tests/kubernetes/run.");

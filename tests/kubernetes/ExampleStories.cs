@@ -3,7 +3,7 @@ namespace Quorate.Tests.Kubernetes;
 /// <summary>Tests of the example manifests that ship alongside the Helm chart.</summary>
 public sealed class ExampleStories
 {
-    /// <summary>The user super with the password test.</summary>
+    /// <summary>The digest of the superuser credentials "super:test".</summary>
     private const string SuperDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
 
     [Fact]
@@ -20,7 +20,7 @@ public sealed class ExampleStories
 
         var started = 3;
         await End("kill -KILL $process");
-        await End("kill -USR1 $process");   // it runs out of memory
+        await End("kill -USR1 $process");   // makes the test client run out of memory
         await End("kubectl delete pod $pod --wait=false");
         await End("kubectl delete pod $pod --force");
         await End("kill -USR2 $process; kubectl delete pod $pod --grace-period 5 --wait=false", graceSeconds: 5);
@@ -100,7 +100,10 @@ public sealed class ExampleStories
         string Line(string start) => guide.Single(line => line.StartsWith(start, StringComparison.Ordinal));
     }
 
-    /// <summary>Runs the image with a user's own folder, port and login, and expects its data in the next container.</summary>
+    /// <summary>
+    /// Runs the image with a custom data directory, port and required authentication. Then replaces the container, and checks that the data
+    /// has survived.
+    /// </summary>
     private static async Task ReplaceContainer(string options, string arguments)
     {
         await Succeeds(Shell($"""

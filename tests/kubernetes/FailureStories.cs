@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>Members that lose their volume or their network.</summary>
+/// <summary>End-to-end tests of the Helm chart in which a member loses its volume or its network, or a Helm command fails.</summary>
 public sealed partial class FailureStories
 {
     [Fact]
@@ -14,7 +14,7 @@ public sealed partial class FailureStories
         await release.AwaitHealthy(3);
         await clients.AssertUndisturbed();
 
-        // After its second loss within an hour, the member stays out.
+        // A member that loses its volume twice within an hour is not replaced automatically, so the cluster stays degraded.
         await release.LoseVolume(0);
         await Until("the autopilot waits", () => release.Home.Log("quorate-?").Contains("lost its data again", StringComparison.Ordinal));
         Assert.NotEqual(0, (await release.Home.Try("helm test quorate")).Exit);
@@ -23,7 +23,8 @@ public sealed partial class FailureStories
         var force = ForceOption().Match(refusal).Value;
         await release.Upgrade($"--set image.tag=next {force} --dry-run=server");
 
-        // The force value stays in the release, but does not apply to later upgrades. A change that restarts no pod does not need it.
+        // Helm remembers "--set force=N" through --reuse-values, but it must not bypass the majority check of a later upgrade. An upgrade
+        // that restarts no pod is allowed without it.
         await release.Upgrade($"{force} --wait=hookOnly");
         await release.AssertRefused("--set image.tag=next", "now would lose the majority");
         await release.Upgrade("--set networkPolicy.enabled=true --wait=hookOnly");
@@ -44,7 +45,7 @@ public sealed partial class FailureStories
 
         var silenced = Now;
         await release.Silence((await release.Leader() + 1) % 3);
-        // Three failed probes take longer than a client needs to notice the silence.
+        // The pod turns unready after three failed probes. That takes longer than its clients need to notice that it is unreachable.
         await release.AwaitPods("readyReplicas", 2);
         await Until("the member's clients have moved", () => Count("SUSPENDED") > 0 && Count("CONNECTED") >= Count("SUSPENDED"));
 
@@ -60,7 +61,8 @@ public sealed partial class FailureStories
         await using var release = await Release.Prepare("repair");
         var install = $"helm install quorate {Deploy}/chart {Release.SmallRequests} --set members=5,image.tag=wrong --timeout 20s";
         Assert.NotEqual(0, (await release.Home.Try(install)).Exit);
-        await release.Upgrade("--set members=3,image.tag=next,force=2");   // the chart cannot know that the other volumes are empty
+        // Shrinking from five members needs "force", because the chart cannot know that the removed members' volumes are empty.
+        await release.Upgrade("--set members=3,image.tag=next,force=2");
         await release.AwaitHealthy(3);
 
         await release.Upgrade("--set image.tag=wrong --wait=hookOnly");

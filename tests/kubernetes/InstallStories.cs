@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>The ways to install the chart, and its values.</summary>
+/// <summary>End-to-end tests that install the Helm chart in different ways and with different values.</summary>
 public sealed class InstallStories
 {
     [Fact]
@@ -54,7 +54,10 @@ public sealed class InstallStories
         await home.Type("helm test quorate");
     }
 
-    /// <summary>This cluster has one node and enforces no NetworkPolicy, so ManifestTests checks anti-affinity and the policy.</summary>
+    /// <summary>
+    /// The test cluster has one node and does not enforce NetworkPolicy, so this test cannot check anti-affinity or the network policy.
+    /// ManifestTests covers both.
+    /// </summary>
     [Fact]
     public async Task The_values_for_production_admit_only_clients_with_a_certificate_and_keep_backups()
     {

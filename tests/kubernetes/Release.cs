@@ -3,20 +3,25 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>A release of the chart under restricted Pod Security, and another namespace for its clients.</summary>
+/// <summary>
+/// A test harness for one Helm release. The chart runs in a namespace with the "restricted" Pod Security level, and its clients run in a
+/// second namespace.
+/// </summary>
 internal sealed partial class Release(Space home, Space applications) : IAsyncDisposable
 {
-    /// <summary>Lets several stories share two cores.</summary>
+    /// <summary>
+    /// Helm options that lower the pods' resource requests, so that several tests can run in parallel on a two-core node.
+    /// </summary>
     public const string SmallRequests = "--set resources.requests.cpu=50m,resources.requests.memory=128Mi";
 
     public Space Home => home;
 
     public Space Applications => applications;
 
-    /// <summary>The address that the last Helm command has recommended to clients.</summary>
+    /// <summary>The client connection string printed in the notes of the last Helm install or upgrade.</summary>
     public string Servers { get; private set; } = "";
 
-    /// <summary>Creates the namespaces.</summary>
+    /// <summary>Creates the namespaces for the release and its clients, without installing the chart.</summary>
     public static async Task<Release> Prepare(string story)
     {
         var name = $"{story}-{Environment.ProcessId}";
@@ -37,8 +42,9 @@ internal sealed partial class Release(Space home, Space applications) : IAsyncDi
 
     /// <summary>Uninstalls the chart, and waits until its pods are gone.</summary>
     /// <remarks>
-    /// Helm 4's --wait treats an object as deleted until its watch has seen it, so it sometimes stops waiting immediately and fails with
-    /// "still exists". Without --cascade foreground, only the pods remain when Helm returns.
+    /// This polls instead of using Helm 4's --wait, which has a race: it assumes that an object is deleted if its watch has not reported
+    /// the object yet, stops waiting, and then fails with "still exists". Polling the pods is enough, because with the default background
+    /// cascade nothing else remains when Helm returns.
     /// </remarks>
     public async Task Uninstall()
     {
@@ -46,7 +52,9 @@ internal sealed partial class Release(Space home, Space applications) : IAsyncDi
         await Until("the pods are gone", async () => await home.Read("kubectl get pods -l app.kubernetes.io/instance -o name") == "");
     }
 
-    /// <summary>Asserts that an upgrade fails with a text. Returns the whole output.</summary>
+    /// <summary>
+    /// Asserts that <c>helm upgrade</c> with the given options fails and prints <paramref name="reason"/>. Returns the whole output.
+    /// </summary>
     public Task<string> AssertRefused(string options, string reason) => AssertFails(UpgradeCommand(options), reason);
 
     public Task AssertInstallRefused(string options, string reason) => AssertFails(InstallCommand(options), reason);
@@ -55,14 +63,17 @@ internal sealed partial class Release(Space home, Space applications) : IAsyncDi
 
     public Task LoseVolume(int pod) => home.Recreate($"pvc/data-quorate-{pod} pod/quorate-{pod}");
 
-    /// <summary>Returns the number of the leader's pod.</summary>
+    /// <summary>Returns the StatefulSet ordinal of the leader's pod, which is its server id minus one.</summary>
     public async Task<int> Leader() => (int)JsonNode.Parse(await Quorate("status --json"))!["leader"]! - 1;
 
     /// <summary>Drops all packets from and to a pod, as the loss of its node would.</summary>
     public async Task Silence(int pod) => await home.Type(
         $"nsenter --net --target {await home.ProcessOf($"quorate-{pod}")} sh -c 'iptables -P INPUT DROP; iptables -P OUTPUT DROP'");
 
-    /// <summary>Waits until a number of pods are ready and the status has no problem, and asserts that they are the members.</summary>
+    /// <summary>
+    /// Waits until the given number of pods are ready and <c>quorate status</c> succeeds. Then asserts that the cluster has that many
+    /// members.
+    /// </summary>
     public async Task AwaitHealthy(int members)
     {
         await AwaitPods("readyReplicas", members);
@@ -73,7 +84,7 @@ internal sealed partial class Release(Space home, Space applications) : IAsyncDi
     public async Task AssertMembers(int count) =>
         Assert.Equal(count, (await Quorate("get /zookeeper/config --dir /data/quorate")).AsSpan().Count("server."));
 
-    /// <summary>Waits until a counter in the status of the StatefulSet has a value.</summary>
+    /// <summary>Waits until the given field of the StatefulSet's status, such as readyReplicas, equals <paramref name="count"/>.</summary>
     public Task AwaitPods(string counter, int count) =>
         home.Read($"kubectl wait statefulset/quorate --for 'jsonpath={{.status.{counter}}}={count}' --timeout 5m");
 

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>Changing the chart value "members" is enough to resize the cluster.</summary>
+/// <summary>End-to-end tests that resize the cluster by changing only the Helm value "members".</summary>
 public sealed class ScalingStories
 {
     [Fact]
@@ -16,7 +16,8 @@ public sealed class ScalingStories
             await clients.AssertUndisturbed();
         }
 
-        // The rollback leaves a three-member cluster with only one pod. The next upgrade is the remedy from the guide.
+        // "helm rollback" returns to one pod without shrinking the three-member cluster, so the quorum is lost. The documented remedy is to
+        // upgrade to three members again.
         await release.Home.Type("helm rollback quorate; kubectl wait --for delete pod/quorate-1 pod/quorate-2 --timeout 5m");
         await release.Upgrade("--set members=3");
         await release.AwaitHealthy(3);
@@ -42,8 +43,8 @@ public sealed class ScalingStories
     }
 
     /// <summary>
-    /// Probes a removed member directly, because clients pick it only by chance. Its address must refuse connections, or kazoo would hang
-    /// there for its whole session timeout.
+    /// Asserts that a removed member's address refuses connections. If it dropped packets instead, kazoo would hang there for its whole
+    /// session timeout. The address is probed directly, because the workload's clients would try it only by chance.
     /// </summary>
     private static async Task AssertRefusesConnections(Release release, string address)
     {

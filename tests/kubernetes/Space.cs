@@ -4,15 +4,15 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>A line in the output of a client.</summary>
+/// <summary>A parsed log line of a test client: its timestamp, and the text after the keyword.</summary>
 internal sealed record Remark(DateTimeOffset At, string Details);
 
-/// <summary>A namespace of Kubernetes that belongs to one story.</summary>
+/// <summary>A Kubernetes namespace owned by one test, with helpers to run commands and client pods in it.</summary>
 internal sealed class Space(string name) : IAsyncDisposable
 {
     public string Name => name;
 
-    /// <summary>Creates a namespace with a level of Pod Security.</summary>
+    /// <summary>Creates a namespace that enforces the given Pod Security level.</summary>
     public static async Task<Space> Create(string name, string level)
     {
         var space = new Space(name);
@@ -42,9 +42,13 @@ internal sealed class Space(string name) : IAsyncDisposable
 
     public Task<string> Field(string resource, string path) => Read($"kubectl get {resource} -o 'jsonpath={{{path}}}'");
 
-    /// <summary>Deletes pods or claims that their StatefulSet creates again, and waits until the old objects are gone.</summary>
+    /// <summary>
+    /// Deletes the given pods or PersistentVolumeClaims, so that their StatefulSet recreates them, and waits until the old objects are
+    /// gone.
+    /// </summary>
     /// <remarks>
-    /// The wait of kubectl 1.34 can miss the deletion, and then waits for the new object for ever (kubernetes/kubernetes#135562).
+    /// This polls by UID, because <c>kubectl delete --wait</c> in 1.34 can miss the deletion and then wait forever for the recreated object
+    /// to disappear (kubernetes/kubernetes#135562).
     /// </remarks>
     public async Task Recreate(string resources)
     {
@@ -55,14 +59,17 @@ internal sealed class Space(string name) : IAsyncDisposable
         async Task<string[]> Uids(string selected) => (await Field(selected, "..metadata.uid")).Split(' ');
     }
 
-    /// <summary>Returns the id of the process in a pod's container.</summary>
+    /// <summary>Returns the PID, as seen on the node, of the main process in the given pod's first container.</summary>
     public async Task<string> ProcessOf(string pod)
     {
         var container = Path.GetFileName(await Field($"pod/{pod}", ".status.containerStatuses[0].containerID"));
         return await File.ReadAllTextAsync($"/run/containerd/io.containerd.runtime.v2.task/k8s.io/{container}/init.pid", Cancel);
     }
 
-    /// <summary>Starts a pod of the clients' image, which never restarts. It can read some folders of the node.</summary>
+    /// <summary>
+    /// Runs the given command in a new, non-restarting pod of the test client image. The node's directories in <paramref name="folders"/>
+    /// are mounted read-only.
+    /// </summary>
     public Task StartClient(string pod, string servers, string command, params string[] folders)
     {
         var mounts = folders.Select(static (path, number) => new { name = $"v{number}", mountPath = path, readOnly = true });

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>Restarts of all members, each of which gives a pod a new address while DNS still has the former one.</summary>
+/// <summary>End-to-end tests of rolling upgrades. Each restarted pod gets a new IP address while DNS still returns the old one.</summary>
 public sealed class UpgradeStories
 {
     [Fact]
@@ -12,7 +12,7 @@ public sealed class UpgradeStories
         {
             var before = await Pods();
             var tag = upgrade % 2 == 1 ? "next" : "";
-            // Without the pause between restarts, only the readiness of the members protects the majority.
+            // Later upgrades drop the pause between pod restarts, to check that the readiness probe alone keeps a majority available.
             var haste = upgrade > 3 ? "--set minReadySeconds=0" : "";
             await release.Upgrade($"--set image.tag={tag} {haste}");
             Assert.Empty(before.Intersect(await Pods()));

@@ -2,17 +2,25 @@ using System.Globalization;
 
 namespace Quorate.Tests.Kubernetes;
 
-/// <summary>Continuous kazoo and Curator writers, and a job under <c>quorate lock</c>. All use the address that Helm printed.</summary>
+/// <summary>
+/// The client load that runs during a test: a kazoo and a Curator client that write continuously, and a job that holds a lock through
+/// <c>quorate lock</c>. All connect to the address in Helm's release notes.
+/// </summary>
 internal sealed class Workload(Space space)
 {
-    /// <summary>Half of kazoo's session timeout. It allows for one attempt at an address that no longer answers.</summary>
+    /// <summary>
+    /// The longest tolerated gap between two writes. It is half of kazoo's session timeout, which leaves time for one connection attempt to
+    /// a dead address.
+    /// </summary>
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(5);
 
     private static readonly string[] Writers = ["kazoo", "curator"];
 
     private DateTimeOffset _checkedUntil = Now;
 
-    /// <summary>Starts the clients, by default in the namespace of the applications, and waits until all work.</summary>
+    /// <summary>
+    /// Starts the clients, by default in the release's client namespace, and waits until the lock is held and both writers have written.
+    /// </summary>
     public static async Task<Workload> Start(Release release, Space? space = null)
     {
         space ??= release.Applications;
@@ -45,7 +53,7 @@ internal sealed class Workload(Space space)
         foreach (var writer in Writers)
         {
             Assert.Empty(space.Said(writer, "LOST"));
-            // If an acknowledged write were lost, the next write would repeat its version.
+            // Each write logs the new znode version. If an acknowledged write were lost, the next write would log the same version again.
             var versions = space.Said(writer, "wrote").ConvertAll(static write => int.Parse(write.Details, CultureInfo.InvariantCulture));
             Assert.Equal(versions.Distinct().Order(), versions);
         }

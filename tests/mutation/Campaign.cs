@@ -2,13 +2,19 @@ using System.Text.Json;
 
 namespace Quorate.Mutation;
 
-/// <summary>A mutant of a sample, with the name and the code of its <see cref="MutationSite"/>.</summary>
+/// <summary>A mutant selected for testing: the name of its <see cref="MutationSite"/>, and the original source code there.</summary>
 internal sealed record Mutant(string Name, string Code);
 
-/// <summary>A sample of mutants, and the trials that may kill them. Each trial gets only the survivors of those before it.</summary>
+/// <summary>
+/// A mutation testing run: the selected mutants, and the trials (simulator seeds and unit tests) that may kill them. Each trial runs only
+/// against the mutants that survived all earlier trials.
+/// </summary>
 internal sealed record Campaign(Mutant[] Mutants, Trial[] Trials)
 {
-    /// <summary>Runs the trials that a journal does not have yet, appends each result to it, and returns all results.</summary>
+    /// <summary>
+    /// Runs the trials and returns all results. Each result is appended to the file <paramref name="journal"/>, and trials already recorded
+    /// there are skipped, so an interrupted run can resume.
+    /// </summary>
     public List<TrialResult> Run(KillSearch search, string journal, TextWriter progress)
     {
         var results = Recover(journal);
@@ -25,7 +31,10 @@ internal sealed record Campaign(Mutant[] Mutants, Trial[] Trials)
         return results;
     }
 
-    /// <summary>Returns the lines of a report: the shares, then each mutant, then the trials that did not count.</summary>
+    /// <summary>
+    /// Returns the lines of the report: the percentage of mutants for each verdict, the verdict for each mutant, and the trials that were
+    /// ignored because they fail even without a mutant.
+    /// </summary>
     public IEnumerable<string> Report(List<TrialResult> results)
     {
         var seeds = results.FindAll(static it => it is { OwnFailure: null, Trial.Test: null });
@@ -56,7 +65,9 @@ internal sealed record Campaign(Mutant[] Mutants, Trial[] Trials)
         }
     }
 
-    /// <summary>Reads a journal, and cuts off a last line that an interruption has left incomplete.</summary>
+    /// <summary>
+    /// Reads the trial results saved in the given file, and truncates an incomplete last line left by an interrupted run.
+    /// </summary>
     private static List<TrialResult> Recover(string journal)
     {
         using (var file = File.Open(journal, FileMode.OpenOrCreate))

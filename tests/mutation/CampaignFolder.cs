@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace Quorate.Mutation;
 
-/// <summary>The files of a campaign. They include a copy of the programs, so later builds do not disturb it.</summary>
+/// <summary>
+/// The working directory of a mutation testing run. It holds its own copy of the binaries, so that rebuilding the repository does not
+/// affect the run.
+/// </summary>
 internal sealed class CampaignFolder(string path)
 {
     private static readonly string OwnProgram = typeof(Worker).Assembly.Location;
@@ -16,7 +19,10 @@ internal sealed class CampaignFolder(string path)
 
     private string Plan => Path.Combine(path, "campaign.json");
 
-    /// <summary>Deletes the previous campaign, and copies the built tests, this program and the simulator into the directory.</summary>
+    /// <summary>
+    /// Deletes the plan and results of the previous run, and copies the binaries of the tests, the mutation tool and the simulator into the
+    /// directory.
+    /// </summary>
     public void Reset(string builtTests)
     {
         Directory.CreateDirectory(path);
@@ -41,7 +47,10 @@ internal sealed class CampaignFolder(string path)
         return process.ExitCode == 0 ? names : throw new InvalidOperationException($"The tests in {Programs} cannot be listed.");
     }
 
-    /// <summary>Returns the command that runs the copy of this program with the libraries of the tests.</summary>
+    /// <summary>
+    /// Returns the command that starts a worker process: the copied mutation tool, running with the dependency manifest of the kernel's
+    /// tests.
+    /// </summary>
     public ProcessStartInfo WorkerCommand(params string[] arguments)
     {
         var tests = Path.Combine(Programs, UnitTests.Program);

@@ -1,16 +1,19 @@
 namespace Quorate.Mutation;
 
-/// <summary>The search for the mutants that a trial kills, by group testing.</summary>
+/// <summary>Finds the mutants that one trial (a simulator seed or a unit test) kills, by testing them in groups.</summary>
 /// <remarks>
-/// Nearly all runs pass, so many mutants are active in the same run. A failing group is bisected down to single mutants. One mutant can
-/// mask another, so each trial begins with two random halves, which separate any given pair about half the time.
+/// A trial rarely kills a mutant, so it is cheaper to activate many mutants in one run and to bisect only the groups that fail. One mutant
+/// can mask another, so each trial first splits the mutants into two random halves, which separate any given pair about half the time.
 /// </remarks>
 internal sealed class KillSearch(Func<RunRequest, RunResult> run)
 {
     /// <summary>A run counts as hung after HangFactor times the unmutated run's loop iterations, plus HangAllowance.</summary>
     private const long HangFactor = 10, HangAllowance = 2_000_000;
 
-    /// <summary>Runs a trial. It kills a mutant if it fails with that mutant alone, and passes without it before and afterwards.</summary>
+    /// <summary>
+    /// Runs the given trial against the surviving mutants. A mutant counts as killed only if the trial fails with that mutant alone, and
+    /// passes without any mutant both before and afterwards.
+    /// </summary>
     public TrialResult Try(Trial trial, IEnumerable<int> alive, Random random)
     {
         var unmutated = new RunRequest(trial, []);

@@ -1,6 +1,9 @@
 namespace Quorate.Mutation;
 
-/// <summary>The switch that a mutated kernel consults. It belongs to the whole process, which runs one trial at a time.</summary>
+/// <summary>
+/// The runtime switch through which instrumented kernel code asks whether a mutant is active. Its state is static, so a process can run
+/// only one trial at a time.
+/// </summary>
 public static class MutantSwitch
 {
     private static bool[] s_isActive = [], s_isReached = [];
@@ -22,7 +25,10 @@ public static class MutantSwitch
             throw new TimeoutException("The kernel has exceeded its limit of iterations.");
     }
 
-    /// <summary>Runs a trial, which returns its failure or null, with the mutants of a request.</summary>
+    /// <summary>
+    /// Activates the requested mutants and calls <paramref name="trial"/>, which returns a description of its failure, or null if it
+    /// passed.
+    /// </summary>
     internal static RunResult Run(RunRequest request, int mutantCount, Func<string?> trial)
     {
         (s_isReached, s_isActive) = (new bool[mutantCount], new bool[mutantCount]);

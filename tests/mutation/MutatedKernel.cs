@@ -3,12 +3,18 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace Quorate.Mutation;
 
-/// <summary>The two assemblies of the kernel, compiled once with all mutants of a sample.</summary>
+/// <summary>
+/// Compiles the kernel's two assemblies with all selected mutants built in. Each mutant can be switched on at run time, so one compilation
+/// is enough.
+/// </summary>
 internal sealed class MutatedKernel
 {
     private readonly CSharpCompilation[] _assemblies;
 
-    /// <summary>Reads the sources of a repository. A build in Release must have generated their usings and attributes.</summary>
+    /// <summary>
+    /// Parses the kernel's sources under the given repository root. This needs a prior Release build, which generates the global usings and
+    /// assembly attributes.
+    /// </summary>
     public MutatedKernel(string root)
     {
         var core = Compile("Quorate.Core", Sources(root, "kernel/core"));
@@ -20,7 +26,7 @@ internal sealed class MutatedKernel
     /// <summary>All possible mutants, including those that do not compile.</summary>
     public IReadOnlyList<MutationSite> Sites { get; }
 
-    /// <summary>Returns a library that can use the runtime and the switch.</summary>
+    /// <summary>Creates a library compilation of the given sources that references the .NET runtime and <c>MutantSwitch</c>.</summary>
     public static CSharpCompilation Compile(string name, IEnumerable<SyntaxTree> sources)
     {
         var runtime = Directory.GetFiles(Path.GetDirectoryName(typeof(object).Assembly.Location)!, "System.*.dll")
@@ -32,7 +38,7 @@ internal sealed class MutatedKernel
         return CSharpCompilation.Create(name, sources, references, options);
     }
 
-    /// <summary>Draws mutants that compile, each with the same probability.</summary>
+    /// <summary>Returns a uniform random sample of the mutants that compile.</summary>
     public List<MutationSite> Sample(int seed, int count)
     {
         var sites = Sites.ToArray();
@@ -40,7 +46,7 @@ internal sealed class MutatedKernel
         return [.. sites.Where(site => site.CompilesIn(_assemblies.First(it => it.ContainsSyntaxTree(site.Node.SyntaxTree)))).Take(count)];
     }
 
-    /// <summary>Writes the assemblies to a folder, in place of those that are there.</summary>
+    /// <summary>Compiles the kernel with the given mutants, and overwrites its assemblies in the given directory.</summary>
     public void Write(IReadOnlyList<MutationSite> sample, string folder)
     {
         foreach (var assembly in _assemblies)

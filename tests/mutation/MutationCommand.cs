@@ -3,10 +3,16 @@ using System.IO.Enumeration;
 
 namespace Quorate.Mutation;
 
-/// <summary>The command, which runs in the root of the repository. Surviving mutants do not make it fail.</summary>
+/// <summary>
+/// The command line of the mutation testing tool, which must be run from the repository root. Surviving mutants are reported, but do not
+/// cause a failing exit code.
+/// </summary>
 internal static class MutationCommand
 {
-    /// <summary>As in simulation/nightly, each sample number has its own range of seeds.</summary>
+    /// <summary>
+    /// The size of the seed range reserved for each value of <c>--sample</c>, so that different samples run different simulator seeds.
+    /// simulation/nightly uses the same scheme.
+    /// </summary>
     private const ulong SeedsPerSample = 10_000_000;
 
     private static readonly TimeSpan ProcessorLimit = TimeSpan.FromMinutes(1);

@@ -5,10 +5,10 @@ using static Microsoft.CodeAnalysis.CSharp.SyntaxFactory;
 
 namespace Quorate.Mutation;
 
-/// <summary>The ways in which a mutant differs from the kernel.</summary>
+/// <summary>The kinds of change that a mutant can make to the kernel's code.</summary>
 internal enum MutationOperator
 {
-    /// <summary>A comparison gives the opposite result for equal operands.</summary>
+    /// <summary>Swaps <c>&lt;</c> with <c>&lt;=</c>, or <c>&gt;</c> with <c>&gt;=</c>.</summary>
     Boundary,
     /// <summary>A call, an assignment or an increment is left out.</summary>
     Omit,
@@ -18,13 +18,15 @@ internal enum MutationOperator
     False,
 }
 
-/// <summary>A possible mutant: a piece of a source, and what to do with it.</summary>
+/// <summary>A possible mutant: a syntax node in the kernel, and the mutation operator to apply to it.</summary>
 internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
 {
     private static readonly string Switch = $"global::{typeof(MutantSwitch).FullName}";
     private static readonly StatementSyntax CountIteration = ParseStatement($"{Switch}.{nameof(MutantSwitch.CountIteration)}();");
 
-    /// <summary>The name, as in kernel/server/InputPasses.cs:30:13+11:True, with the line, the column and the length of the code.</summary>
+    /// <summary>
+    /// The mutant's name in the form <c>file:line:column+length:operator</c>, such as kernel/server/InputPasses.cs:30:13+11:True.
+    /// </summary>
     public string Name
     {
         get
@@ -34,20 +36,25 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
         }
     }
 
-    /// <summary>The original code in one line.</summary>
+    /// <summary>The unmutated source code at this site, joined into one line for the report.</summary>
     public string Code => string.Join(' ', Node.ToString().Split('\n', StringSplitOptions.TrimEntries));
 
-    /// <summary>Returns all sites of a source. Checking code has none, because a correct kernel works the same without it.</summary>
+    /// <summary>
+    /// Returns all mutation sites in the given file. Assertions and invariant checks are skipped, because disabling them does not change
+    /// the behavior of a correct kernel.
+    /// </summary>
     public static IEnumerable<MutationSite> In(SyntaxTree source) =>
         source.GetRoot().DescendantNodes(static node => !IsCheckingCode(node)).SelectMany(At);
 
     /// <summary>
-    /// Rewrites a source file: adds its sampled mutants, each guarded by the switch, and an iteration counter to every loop.
+    /// Instruments a source file: inserts the sampled mutants, each behind a <c>MutantSwitch.IsOn</c> check, and adds an iteration counter
+    /// to every loop to detect hangs.
     /// </summary>
     public static SyntaxTree Apply(SyntaxTree source, IReadOnlyList<MutationSite> sample)
     {
         var root = source.GetRoot();
-        // Apply a Boundary mutant before others at the same node, because it needs the unwrapped comparison.
+        // If a node has several mutants, apply the Boundary one first. It rewrites the comparison itself, which the others wrap in a larger
+        // expression.
         var mutants = sample.Index().Where(it => it.Item.Node.SyntaxTree == source).OrderBy(static it => it.Item.Operator)
             .ToLookup(static it => it.Item.Node);
         var nodes = root.DescendantNodes().Where(node => mutants.Contains(node) || IsLoopBody(node));
@@ -60,7 +67,9 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
         return source.WithRootAndOptions(mutated, source.Options);
     }
 
-    /// <summary>Returns whether the mutant compiles. One that leaves a variable unassigned does not.</summary>
+    /// <summary>
+    /// Returns whether the code still compiles with this mutant. For example, omitting an assignment can leave a variable unassigned.
+    /// </summary>
     public bool CompilesIn(Compilation compilation)
     {
         var source = Node.SyntaxTree;
@@ -113,8 +122,8 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
         && node.Parent is WhileStatementSyntax or DoStatementSyntax or ForStatementSyntax or CommonForEachStatementSyntax;
 
     /// <summary>
-    /// Adds a switchable mutant to a node. A forced condition keeps its side effects, and counts as reached only if the mutant would change
-    /// its value.
+    /// Rewrites the given node so that the mutation can be switched on at run time. A condition that is forced to true or false is still
+    /// evaluated first. That preserves its side effects, and marks the mutant as reached only when it would change the result.
     /// </summary>
     private SyntaxNode Mutate(SyntaxNode node, int number)
     {

@@ -1,6 +1,7 @@
 using Quorate.Mutation;
 
-// Match the worker commands by hand, because a worker runs with the tests' dependencies, which lack System.CommandLine.
+// Parse the worker's arguments by hand. A worker process runs with the test project's dependencies, which do not include
+// System.CommandLine.
 return args switch
 {
     [Worker.Serves, var mutantCount] => Worker.Serve(mutantCount),

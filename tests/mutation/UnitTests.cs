@@ -5,15 +5,20 @@ using Xunit.v3;
 
 namespace Quorate.Mutation;
 
-/// <summary>The kernel's fast, synchronous tests. A campaign calls them by reflection, to avoid thousands of process starts.</summary>
+/// <summary>
+/// Runs the kernel's fast, synchronous unit tests in-process by reflection, because starting the test runner for each of thousands of
+/// mutation runs would be too slow.
+/// </summary>
 internal static class UnitTests
 {
-    /// <summary>The name of the test program.</summary>
+    /// <summary>The assembly name of the kernel's unit tests.</summary>
     public const string Program = "Quorate.Tests.Kernel";
 
     private const string RootNamespace = "Quorate.Tests.";
 
-    /// <summary>A theory is internal if a parameter has an internal type.</summary>
+    /// <summary>
+    /// Includes non-public methods, because an xUnit theory with a parameter of an internal type must itself be internal.
+    /// </summary>
     private const BindingFlags AnyMethod = BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     private static readonly Dictionary<string, MethodInfo> Methods = Assembly.Load(Program).GetExportedTypes()
@@ -23,10 +28,10 @@ internal static class UnitTests
         .Where(static method => method.ReturnType == typeof(void) && !IsSlow(method))
         .ToDictionary(static method => $"{method.ReflectedType!.FullName![RootNamespace.Length..]}.{method.Name}");
 
-    /// <summary>The names, as in Storage.JournalTests.METHOD.</summary>
+    /// <summary>The names of all runnable test methods, in the form Storage.JournalTests.METHOD.</summary>
     public static IEnumerable<string> Names => Methods.Keys.Order(StringComparer.Ordinal);
 
-    /// <summary>Runs a method with each of its rows, and throws if one fails.</summary>
+    /// <summary>Runs the named test method, once per data row if it is a theory. Throws if the test fails.</summary>
     public static async Task Run(string name)
     {
         var method = Methods[name];

@@ -11,7 +11,7 @@ internal static class Worker
 {
     public const string Serves = "worker-serves", ListsTests = "worker-lists-tests";
 
-    /// <summary>Answers each request on the standard input, until that ends.</summary>
+    /// <summary>Reads one JSON run request per line from stdin and writes each result to stdout, until stdin is closed.</summary>
     public static int Serve(string mutantCount)
     {
         AssemblyLoadContext.Default.Resolving += LoadUnlisted;

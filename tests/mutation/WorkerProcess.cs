@@ -3,9 +3,12 @@ using System.Text.Json;
 
 namespace Quorate.Mutation;
 
-/// <summary>A child process that answers each line of JSON with another. It is replaced when it has crashed or hangs.</summary>
+/// <summary>
+/// Manages the child process that runs trials, exchanging one line of JSON per request and result. The process is restarted after a crash
+/// or a hang.
+/// </summary>
 /// <param name="start">The command.</param>
-/// <param name="processorLimit">The processor time for one answer. Unlike the clock, it does not depend on the load of the machine.</param>
+/// <param name="processorLimit">The CPU time allowed for one run. Unlike wall-clock time, it does not depend on the machine's load.</param>
 internal sealed class WorkerProcess(ProcessStartInfo start, TimeSpan processorLimit) : IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -15,10 +18,11 @@ internal sealed class WorkerProcess(ProcessStartInfo start, TimeSpan processorLi
 
     private Process? _process;
 
-    /// <summary>Runs a trial. The loss of the process is a failure of that run.</summary>
+    /// <summary>Runs a trial in the worker process. If the process crashes or hangs, the run is reported as failed.</summary>
     public RunResult Run(RunRequest request)
     {
-        // Warm up a new process without mutants, so that none can corrupt its static initialization.
+        // In a new process, first run the trial without mutants. A mutant that is active during static initialization could corrupt all
+        // later runs.
         if (_process is null && request.Active.Length > 0)
             Run(new(request.Trial, []));
         start.RedirectStandardInput = start.RedirectStandardOutput = true;

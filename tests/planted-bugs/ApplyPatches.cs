@@ -6,12 +6,15 @@ using Microsoft.Build.Framework;
 using Microsoft.Build.Utilities;
 
 /// <summary>
-/// A task of the build that applies unified diffs, so that the tests need no git. It accepts any line ends. MSBuild compiles this file
-/// by itself, for .NET Standard 2.0 (Planted.targets).
+/// An MSBuild task that applies unified diffs, so that building the planted bugs does not require git. It accepts both LF and CRLF.
+/// Planted.targets compiles this file on its own as an inline task, so it is limited to .NET Standard 2.0.
 /// </summary>
 public sealed class ApplyPatches : Task
 {
-    /// <summary>The sources. The metadata Patch names the diff of a source, and Copy the file to write.</summary>
+    /// <summary>
+    /// The source files to patch. Each item's <c>Patch</c> metadata is the path of its diff, and <c>Copy</c> is the path of the patched
+    /// output.
+    /// </summary>
     [Required]
     public ITaskItem[] Sources { get; set; }
 
@@ -38,7 +41,7 @@ public sealed class ApplyPatches : Task
     {
         foreach (var hunk in HunksOf(patch))
         {
-            // Code above a hunk may have changed. As in git, the match that is nearest to the recorded line counts.
+            // Edits earlier in the file may have shifted the hunk. Like git, apply it at the match nearest to its recorded line number.
             var matches = Enumerable.Range(0, lines.Count).Where(line => hunk.Matches(lines, line)).ToList();
             if (matches.Count == 0)
                 return false;
@@ -68,7 +71,7 @@ public sealed class ApplyPatches : Task
         /// <param name="header">A line such as <c>@@ -196,6 +198,8 @@</c>.</param>
         public Hunk(string header) => Start = int.Parse(header.Split('+')[1].Split(',', ' ')[0]) - 1;
 
-        /// <summary>The index of the first line, once the hunks above are applied.</summary>
+        /// <summary>The zero-based line at which this hunk is expected to start, after the earlier hunks have been applied.</summary>
         public int Start { get; }
 
         public List<string> Before { get; } = new List<string>();
@@ -77,7 +80,7 @@ public sealed class ApplyPatches : Task
 
         public void Add(string line)
         {
-            // An editor may have trimmed the space that marks an empty line of context.
+            // Treat an empty patch line as an empty context line, because an editor may have trimmed its leading space.
             var mark = line.Length == 0 ? ' ' : line[0];
             var text = line.Length == 0 ? "" : line.Substring(1);
             if (mark == ' ' || mark == '-')

@@ -1,8 +1,8 @@
 namespace Quorate.PlantedBugs;
 
 /// <summary>
-/// Planted bugs. Each repeats an incident or violates a rule of the design, in a line or two of code. The patches below patches/ add them
-/// to copies of the sources. The simulator must find all of them.
+/// Bugs that are deliberately injected to test the simulator, which must detect every one. Each reproduces a known incident or violates a
+/// design rule in a line or two of code. The diffs in patches/ add them to copies of the sources.
 /// </summary>
 internal enum Bug
 {
@@ -807,7 +807,10 @@ internal enum Bug
 [AttributeUsage(AttributeTargets.Field)]
 internal sealed class PlantedAttribute(string after, int members, string what) : Attribute
 {
-    /// <summary>The incidents by number, and the headings of violated rules in kernel/docs/design.md and its pages.</summary>
+    /// <summary>
+    /// What the bug is modeled on: the ids of known incidents (such as S-33), or the headings of the rules that it violates in
+    /// kernel/docs/design.md and its subpages.
+    /// </summary>
     public string After => after;
 
     /// <summary>The number of members needed to reproduce the bug.</summary>
@@ -816,17 +819,22 @@ internal sealed class PlantedAttribute(string after, int members, string what) :
     /// <summary>What the bug does, in a sentence.</summary>
     public string What => what;
 
-    /// <summary>Whether the bug tests the checkers of internal state. For any other bug, their reports do not count.</summary>
+    /// <summary>
+    /// Whether the bug is meant to be caught by the internal-state checkers (<c>StateInvariants</c> and <c>Baseline</c>). For all other
+    /// bugs, violations from those two checkers are ignored.
+    /// </summary>
     public bool IsForStateChecks { get; set; }
 }
 
-/// <summary>The planted bugs that are active on this thread. Each thread runs simulations of its own.</summary>
+/// <summary>
+/// The set of active planted bugs. It is thread-local, so that simulations on different threads can run with different bugs.
+/// </summary>
 internal static class Bugs
 {
     [ThreadStatic]
     private static bool[]? s_isActive;
 
-    /// <summary>Activates these bugs, and no others.</summary>
+    /// <summary>Activates the given bugs on this thread, and deactivates all others.</summary>
     public static void Activate(params Bug[] bugs) => s_isActive = [.. Enum.GetValues<Bug>().Select(bug => bugs.Contains(bug))];
 
     /// <summary>Returns whether a bug is active.</summary>

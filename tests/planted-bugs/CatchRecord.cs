@@ -6,7 +6,7 @@ using Quorate.Simulation;
 namespace Quorate.PlantedBugs;
 
 /// <summary>
-/// The record of the seeds that reveal the planted bugs: <c>tests/planted-bugs/catches.txt</c>, with a line for each bug.
+/// Reads and writes <c>tests/planted-bugs/catches.txt</c>, which records for each planted bug a simulator seed that exposes it.
 /// </summary>
 internal static class CatchRecord
 {
@@ -21,13 +21,13 @@ internal static class CatchRecord
 
     private static string Catches => Path.Combine(Root, "tests", "planted-bugs", "catches.txt");
 
-    /// <summary>Returns all records in the order of the bugs, without bugs that no longer exist.</summary>
+    /// <summary>Returns the entries of catches.txt, which are sorted by bug. Lines for bugs that no longer exist are skipped.</summary>
     public static List<Catch> Read() =>
         File.Exists(Catches)
             ? [.. File.ReadLines(Catches).Where(static line => Enum.IsDefined(typeof(Bug), line.Split(' ')[0])).Select(Parse)]
             : [];
 
-    /// <summary>Replaces the record of a bug.</summary>
+    /// <summary>Saves the given entry to catches.txt, replacing any earlier entry for the same bug.</summary>
     public static void Add(Catch caught)
     {
         lock (Gate)

@@ -3,22 +3,29 @@ using Quorate.Simulation;
 
 namespace Quorate.PlantedBugs;
 
-/// <summary>A replay of recorded seeds, which replaces those that a change of the kernel or the simulator has made stale.</summary>
-/// <param name="record">The catches of all bugs.</param>
-/// <param name="seeds">The most seeds that one search for a replacement tries.</param>
+/// <summary>
+/// Checks that each planted bug's recorded seed still exposes it. If a change to the kernel or the simulator has made a seed ineffective,
+/// searches for a replacement.
+/// </summary>
+/// <param name="record">All entries of catches.txt.</param>
+/// <param name="seeds">The maximum number of seeds to try in each search for a replacement.</param>
 internal sealed class CatchReplay(IReadOnlyList<Catch> record, ulong seeds)
 {
     private readonly ConcurrentDictionary<Bug, Catch> _current = new(record.ToDictionary(static pin => pin.Bug));
 
-    /// <summary>The catches that differ from the record.</summary>
+    /// <summary>The new entries for bugs whose recorded seed or checker has changed in this replay.</summary>
     public IEnumerable<Catch> Replacements => _current.Values.Except(record);
 
-    /// <summary>Replays some of the record. Returns whether each bug was caught, and each checker still catches a bug.</summary>
+    /// <summary>
+    /// Replays the given entries of catches.txt. Returns whether every bug is still caught, and every checker that they name still catches
+    /// at least one bug.
+    /// </summary>
     public bool Run(IReadOnlyList<Catch> pins, int jobs)
     {
         var areAllCaught = ParallelJobs.Run(jobs, pins, Replay);
         var areAllCheckersKept = true;
-        // Loop, because moving a bug back to its recorded checker may leave another checker without any bug.
+        // Every checker must still catch at least one bug. This is a loop, because reassigning a bug to its recorded checker may take away
+        // the only bug of another checker.
         while (pins.FirstOrDefault(pin => !HasBug(pin.Checker)) is { } orphan)
             areAllCheckersKept &= Restore([.. pins.Where(pin => pin.Checker == orphan.Checker)]);
         return areAllCaught && areAllCheckersKept;
@@ -43,7 +50,8 @@ internal sealed class CatchReplay(IReadOnlyList<Catch> record, ulong seeds)
     private bool HasBug(string checker) => _current.Values.Any(caught => caught.Checker == checker);
 
     /// <summary>
-    /// Searches for a seed at which a checker is still the first to report one of its bugs. If there is none, keeps the old records.
+    /// Handles a checker that no longer catches any bug, by searching for a seed at which it is again the first to report one of its
+    /// recorded bugs. If there is no such seed, keeps the old entries and returns false.
     /// </summary>
     private bool Restore(List<Catch> pinsOfChecker)
     {

@@ -3,20 +3,29 @@ using Quorate.Simulation;
 
 namespace Quorate.PlantedBugs;
 
-/// <summary>The check of the <c>fails-with</c> lines in scenario files.</summary>
+/// <summary>Verifies that each scenario file really fails with the planted bugs named in its <c>fails-with</c> lines.</summary>
 internal static class Claims
 {
-    /// <summary>How many seeds to try, starting at the scenario's own. With only one, any timing change could break a claim.</summary>
+    /// <summary>
+    /// How many consecutive seeds to try, starting at the scenario's own. With a single seed, any unrelated timing change could stop the
+    /// scenario from exposing its bug.
+    /// </summary>
     private const ulong Seeds = 20;
 
-    /// <summary>How many seeds must miss an expectation. A single miss may be chance, because any bug also shifts the timing.</summary>
+    /// <summary>
+    /// How many seeds must fail on an unmet scenario expectation before that counts as exposing the bug. One such failure could be a
+    /// coincidence, because activating any bug shifts the timing.
+    /// </summary>
     private const int MissedExpectationsMin = 3;
 
     /// <summary>Returns the paths of all scenario files of the tests.</summary>
     public static string[] AllFiles() =>
         [.. Directory.GetFiles(Path.Combine(CatchRecord.Root, "tests", "system", "Simulation", "scenarios"), "*.scenario").Order()];
 
-    /// <summary>Prints a line for each bug that a file names. Returns whether the scenario fails with each of them.</summary>
+    /// <summary>
+    /// Runs the given scenario file with each bug in its <c>fails-with</c> lines, and prints the results. Returns whether every bug makes
+    /// the scenario fail.
+    /// </summary>
     public static bool Check(string file)
     {
         var name = Path.GetFileNameWithoutExtension(file);

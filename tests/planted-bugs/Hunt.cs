@@ -6,14 +6,16 @@ using Outcome = Quorate.Simulation.Outcome;
 
 namespace Quorate.PlantedBugs;
 
-/// <summary>A search for planted bugs with the swarm, seed by seed.</summary>
+/// <summary>Searches for simulator seeds that expose the given planted bugs.</summary>
 /// <remarks>
-/// Each seed runs with all remaining bugs at once, so that a search for many costs little more than a search for the hardest. If it fails,
-/// the bugs are halved until single ones fail. A bug counts only if the seed fails with it alone, and passes without it.
+/// Each seed runs with all remaining bugs active, so searching for many bugs costs little more than searching for the hardest one. When a
+/// seed fails, the set of bugs is bisected. A bug counts as caught only if the seed fails with that bug alone, and passes without it.
 /// </remarks>
 /// <param name="bugs">The bugs.</param>
-/// <param name="members">The number of members; 0 for the search for expensive requests in place of the swarm.</param>
-/// <param name="world">The world of all seeds; null to let each seed decide.</param>
+/// <param name="members">
+/// The cluster size, or 0 to run <c>CostSearch</c>, which looks for expensive requests, instead of simulating a cluster.
+/// </param>
+/// <param name="world">The scenario family to use for all seeds, or null to let each seed choose one.</param>
 /// <param name="checker">The only checker whose reports count; null for any.</param>
 internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world, string? checker = null)
 {
@@ -25,7 +27,7 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world,
     /// <summary>The bugs that were not found.</summary>
     public IReadOnlyList<Bug> Remaining => _remaining;
 
-    /// <summary>The log of the members and faults at the last seed.</summary>
+    /// <summary>The server log lines and injected faults from the most recently run seed.</summary>
     public IReadOnlyList<LogLine> Log { get; private set; } = [];
 
     /// <summary>Tries a range of seeds, and prints what it finds. Returns whether all bugs were found.</summary>
@@ -87,23 +89,24 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world,
                 Narrow(half, found, scenario, seed);
     }
 
-    /// <summary>Runs a scenario with these bugs, and no others.</summary>
+    /// <summary>Runs the given scenario with exactly the planted bugs in <paramref name="active"/> switched on.</summary>
     public static Outcome Run(Scenario scenario, Bug[] active)
     {
         Bugs.Activate(active);
         var outcome = Outcome.Of(scenario);
 
-        // A bug that violates a guarantee must be caught by that guarantee's checker, or the checker would go untested.
+        // Ignore violations from the internal-state checkers, unless the bug was planted for them. Otherwise they could catch a bug that is
+        // meant to prove that the checker of a guarantee works, leaving that checker untested.
         var isStateCheck = outcome.Violation?.Checker is nameof(StateInvariants) or nameof(Baseline);
         var countsStateChecks = active is [] or [Bug.None] || active.Any(static bug => bug.Planted().IsForStateChecks);
         return isStateCheck && !countsStateChecks ? outcome with { Violation = null } : outcome;
     }
 }
 
-/// <summary>The record of a found bug.</summary>
+/// <summary>Records which simulator seed exposed a planted bug, and which checker reported it.</summary>
 /// <param name="Bug">The bug.</param>
 /// <param name="Checker">The checker that reported it.</param>
-/// <param name="World">The world of the seed; null in the search for expensive requests.</param>
+/// <param name="World">The seed's scenario family, or null if <c>CostSearch</c> found the bug.</param>
 /// <param name="Seed">The seed that revealed it.</param>
 /// <param name="Members">The number of members.</param>
 internal sealed record Catch(Bug Bug, string Checker, WorldKind? World, ulong Seed, int Members);

@@ -5,7 +5,9 @@ namespace Quorate.PlantedBugs;
 /// <summary>Runs a job for several items on several threads.</summary>
 internal static class ParallelJobs
 {
-    /// <summary>Returns whether all jobs succeeded.</summary>
+    /// <summary>
+    /// Runs <paramref name="job"/> for every item on up to <paramref name="jobs"/> threads. Returns whether all calls returned true.
+    /// </summary>
     public static bool Run<T>(int jobs, IReadOnlyList<T> all, Func<T, bool> job)
     {
         var (next, failed) = (0, 0);

@@ -7,7 +7,10 @@ using Outcome = Quorate.Simulation.Outcome;
 
 namespace Quorate.PlantedBugs;
 
-/// <summary>The commands that run one scenario with a planted bug. Exit code 0: the bug was found. 1: it was not.</summary>
+/// <summary>
+/// The <c>play</c> and <c>shrink</c> subcommands, which run one scenario with a planted bug active. They exit with 0 if a checker reports a
+/// violation, and with 1 otherwise.
+/// </summary>
 internal static class PlantedBugRun
 {
     private const int Caught = 0, Survived = 1;

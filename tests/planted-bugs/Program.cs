@@ -5,8 +5,8 @@ using Command = System.CommandLine.Command;
 namespace Quorate.PlantedBugs;
 
 /// <summary>
-/// Searches for planted bugs with the swarm. Exit code 0: all bugs were found, and their seeds pass without them. 1: this is not so. 2: the
-/// arguments are not valid.
+/// The command that searches for simulator seeds that expose planted bugs. It exits with 0 if every bug was caught by a seed that passes
+/// without the bug, with 1 if any was not, and with 2 for invalid arguments.
 /// </summary>
 internal static class Program
 {

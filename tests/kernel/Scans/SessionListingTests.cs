@@ -7,7 +7,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Scans;
 
-/// <summary>The listings that help an operator find a session that leaks watches or ephemerals.</summary>
+/// <summary>Tests the session listings with which an operator finds a session that leaks watches or ephemerals.</summary>
 public sealed class SessionListingTests
 {
     private readonly SoloWorld _world = SoloWorld.Serving(limits: new() { ListingLines = 4 });

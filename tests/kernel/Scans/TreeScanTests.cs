@@ -99,7 +99,10 @@ public sealed class TreeScanTests
         }
     }
 
-    /// <summary>Random znodes below /top. No path is used twice, but slots are.</summary>
+    /// <summary>
+    /// A tree whose znodes below /top are created and deleted at random. Paths are never reused, but the storage slots of deleted znodes
+    /// are.
+    /// </summary>
     private sealed class ChangingTree
     {
         private readonly SeededRandom _random;

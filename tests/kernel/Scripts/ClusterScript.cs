@@ -5,8 +5,9 @@ namespace Quorate.Tests.Scripts;
 
 /// <summary>Interprets scripts whose members run only Raft, without the rest of the server.</summary>
 /// <remarks>
-/// Time advances only with wait and run, frames move only with deliver, settle and run, and disk requests complete only with disk, settle
-/// and run. So a script shows which message must wait for which event.
+/// Nothing happens without a script command. Time advances only with <c>wait</c> and <c>run</c>; messages are delivered only with
+/// <c>deliver</c>, <c>settle</c> and <c>run</c>; disk requests complete only with <c>disk</c>, <c>settle</c> and <c>run</c>. So a script
+/// shows which event each message has to wait for.
 /// </remarks>
 internal sealed class ClusterScript : MemberScript
 {
@@ -88,7 +89,7 @@ internal sealed class ClusterScript : MemberScript
                 _world.Start(Number(words[0]));
                 break;
             case "join":
-                // The member is empty and learns the ensemble from a leader.
+                // The joining server starts with an empty log, and with the membership of the server named by the second argument.
                 Quietly(() => _world.Start(Number(words[0]), founding: _world[Number(words[1])].Raft.AppliedMembership));
                 break;
             case "add":

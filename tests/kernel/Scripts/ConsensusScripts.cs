@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate.Tests.Scripts;
 
-/// <summary>The scripts in Scripts/consensus: readable conversations between members.</summary>
+/// <summary>Runs the text scripts in Scripts/consensus, which spell out the Raft messages that members must exchange.</summary>
 public class ConsensusScripts
 {
     public static TheoryData<string> All =>

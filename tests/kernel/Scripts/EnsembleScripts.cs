@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate.Tests.Scripts;
 
-/// <summary>The scripts in Scripts/ensemble: complete servers with disks and clients.</summary>
+/// <summary>Runs the text scripts in Scripts/ensemble, which test complete servers with disks and clients.</summary>
 public class EnsembleScripts
 {
     public static TheoryData<string> All =>

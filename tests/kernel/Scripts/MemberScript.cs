@@ -3,12 +3,14 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Scripts;
 
-/// <summary>The common part of scripts for several members. A command is a line of words, and its result is a list of lines.</summary>
+/// <summary>
+/// The base class of the interpreters for cluster test scripts. A command is one line of words, and produces lines of output.
+/// </summary>
 internal abstract class MemberScript
 {
     private readonly List<string> _output = [];
 
-    /// <summary>Runs a command. Returns its result.</summary>
+    /// <summary>Runs one script command and returns its output lines.</summary>
     public IEnumerable<string> Execute(string line)
     {
         _output.Clear();
@@ -21,7 +23,9 @@ internal abstract class MemberScript
 
     protected void Print(string line) => _output.Add(line);
 
-    /// <summary>Adds a line about a member. Entries that are committed together are one line.</summary>
+    /// <summary>
+    /// Adds an output line prefixed with the member's id. Consecutive "committed" lines of one member are merged into a range.
+    /// </summary>
     protected void Print(ServerId id, string text)
     {
         var beginning = $"{id} committed ";
@@ -38,7 +42,9 @@ internal abstract class MemberScript
         _output.Clear();
     }
 
-    /// <summary>Returns the number in a word name=number, or a default.</summary>
+    /// <summary>
+    /// Returns the value of the <c>name=number</c> argument with the given name, or <paramref name="otherwise"/> if it is absent.
+    /// </summary>
     protected static int NumberOf(string name, string[] words, int otherwise) =>
         words.FirstOrDefault(word => word.StartsWith(name + "=", StringComparison.Ordinal)) is { } word
             ? Number(word[(name.Length + 1)..])

@@ -6,8 +6,9 @@ namespace Quorate.Tests.Scripts;
 
 /// <summary>Interprets scripts for complete servers, with clients, real on-disk formats and snapshots.</summary>
 /// <remarks>
-/// Time advances only with wait and run, frames move only with deliver, double, settle and run, and disk requests complete only with disk,
-/// settle and run. Recovery and new sessions are not part of the results.
+/// Nothing happens without a script command. Time advances only with <c>wait</c> and <c>run</c>; messages are delivered only with
+/// <c>deliver</c>, <c>double</c>, <c>settle</c> and <c>run</c>; disk requests complete only with <c>disk</c>, <c>settle</c> and <c>run</c>.
+/// Recovery and session creation produce no output.
 /// </remarks>
 internal sealed class ServerScript : MemberScript
 {
@@ -23,7 +24,7 @@ internal sealed class ServerScript : MemberScript
             Direct(verb, words);
     }
 
-    /// <summary>Sends a request of a client.</summary>
+    /// <summary>Runs a script command that makes the given client send requests.</summary>
     private void Ask(string verb, ServerClient client, string[] words)
     {
         switch (verb)
@@ -78,7 +79,7 @@ internal sealed class ServerScript : MemberScript
         }
     }
 
-    /// <summary>Runs a command for time, links and disks.</summary>
+    /// <summary>Runs the remaining script commands, which set up the cluster and control time, the network and the disks.</summary>
     private void Direct(string verb, string[] words)
     {
         switch (verb)

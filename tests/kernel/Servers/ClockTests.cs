@@ -5,7 +5,9 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Servers;
 
-/// <summary>Changes of the wall clock: the log reports them, and they do not affect sessions, writes or their order.</summary>
+/// <summary>
+/// Tests that the server logs a warning when the wall clock jumps, and that sessions, writes and write order are unaffected.
+/// </summary>
 public sealed class ClockTests
 {
     private static readonly TimeSpan Year = TimeSpan.FromDays(365);
@@ -35,7 +37,7 @@ public sealed class ClockTests
         Assert.Equal(Year.TotalMilliseconds, forward - own);
         Assert.Equal(5000 - Year.TotalMilliseconds, back - own);
 
-        // Silent sessions still expire in time.
+        // Despite the clock jumps, the idle session expires after its 8 s timeout.
         world.Wait(0.2);
         world.Client().Exists("/mine").SendAll().Expect("exists NoNode");
     }

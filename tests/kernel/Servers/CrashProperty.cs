@@ -7,8 +7,9 @@ using static Quorate.Tests.Servers.SessionModel;
 namespace Quorate.Tests.Servers;
 
 /// <summary>
-/// Several sessions, a slow disk, and crashes at any time that lose any of the unflushed sectors. After a restart, all acknowledged writes
-/// must be present, none may be partial, and the state must match the one applied earlier at the same log index.
+/// A property test that runs several sessions against a server with a slow disk, and crashes it at random, losing any of the unflushed
+/// sectors. After a restart, all acknowledged writes must be present, none may be partial, and the state must equal the pre-crash state at
+/// the same log index.
 /// </summary>
 public class CrashProperty
 {
@@ -134,7 +135,8 @@ public class CrashProperty
                 End(how, size);
             }
 
-            // Until the first new write, the state must be exactly the recovered one.
+            // Complete disk requests only until recovery ends, so that the checks below see the recovered state before any new entry is
+            // applied.
             while (_world.Server.State == ServerState.Recovering)
                 _world.Finish(1);
             Assert.Equal(ServerState.Looking, _world.Server.State);

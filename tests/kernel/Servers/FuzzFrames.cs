@@ -4,7 +4,9 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Servers;
 
-/// <summary>Random frames and byte streams: valid, nearly valid, and arbitrary ones.</summary>
+/// <summary>
+/// Generates the fuzz tests' input: client frames and byte streams that are valid, slightly corrupted, or entirely random.
+/// </summary>
 internal static class FuzzFrames
 {
     private delegate void Write(JuteWriter writer, string path, string text, int number);

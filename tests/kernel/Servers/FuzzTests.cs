@@ -69,7 +69,10 @@ public class FuzzTests
         return client;
     }
 
-    /// <summary>Delivers the bytes of a connection as a host does.</summary>
+    /// <summary>
+    /// Opens a connection and feeds it the given stream in pieces of <paramref name="split"/> bytes, extracting the frames as a real host
+    /// does.
+    /// </summary>
     private static void Pour(SoloWorld world, byte[] stream, int split)
     {
         var client = world.Open();

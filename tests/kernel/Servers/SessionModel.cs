@@ -5,8 +5,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Servers;
 
 /// <summary>
-/// A client with its session, and a model of its subtree after each request. Sessions write to separate subtrees. So the recovered state
-/// must equal the model after one of the requests, and not an earlier one than the last acknowledged request.
+/// A test client that records the expected state of its own subtree after each request. No other session writes to that subtree, so the
+/// state recovered after a crash must equal the state recorded for the last acknowledged request or for a later one.
 /// </summary>
 internal sealed class SessionModel
 {
@@ -30,7 +30,7 @@ internal sealed class SessionModel
     /// <summary>Whether the session is open, as far as the client knows.</summary>
     public bool IsUp => Client.Session != 0 && !_closed;
 
-    /// <summary>Sends several requests in one segment.</summary>
+    /// <summary>Sends the given operations together, as if in one TCP segment, and records their expected results.</summary>
     public void Send(params (Operation Deed, int Node, int Value)[] operations)
     {
         if (!IsUp || Client.IsGone)
@@ -61,8 +61,8 @@ internal sealed class SessionModel
     }
 
     /// <summary>
-    /// Checks the state after a restart: it must be one of the possible states, with all acknowledged writes. The model continues from
-    /// there.
+    /// Asserts that after a restart the subtree equals a recorded state that includes all acknowledged writes. Then resets the model to the
+    /// recovered state.
     /// </summary>
     public void CheckState(Machine machine)
     {
@@ -86,7 +86,7 @@ internal sealed class SessionModel
             Client = Client.Reattach();
     }
 
-    /// <summary>Forgets the requests without replies, and continues from the actual state.</summary>
+    /// <summary>Resets the model to the contents of the given state machine, discarding unanswered requests.</summary>
     private void ContinueFrom(Machine machine)
     {
         _closed = machine.Sessions.Find(new(Client.Session)) == Kernel.StateMachine.Sessions.None;
@@ -133,7 +133,9 @@ internal sealed class SessionModel
         }
     }
 
-    /// <summary>Sets the root of the subtree and replaces a znode in one transaction.</summary>
+    /// <summary>
+    /// Sends a multi that sets the data of the subtree's root, and deletes the given znode if it exists or creates it otherwise.
+    /// </summary>
     private void SendMulti(string path, string value, bool fails)
     {
         var exists = _nodes.ContainsKey(path);

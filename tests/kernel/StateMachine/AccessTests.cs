@@ -175,7 +175,10 @@ public class AccessTests
         Assert.False(allowed);
     }
 
-    /// <summary>Results for long ACLs are cached. A change of the identities, the ACL or the tree invalidates them.</summary>
+    /// <summary>
+    /// Access checks against long ACLs are cached. A cached result must not be used once the caller's identities, the ACL or the ACL table
+    /// differ.
+    /// </summary>
     [Fact]
     public void The_cached_result_for_a_long_ACL_is_not_reused_for_another_identity_permission_or_ACL()
     {
@@ -193,12 +196,12 @@ public class AccessTests
             lists.Release(named);
             lists.Sweep();
             var unnamed = lists.Intern(AclBytes.Read(AclBytes.List([.. others])));
-            Assert.Equal(named, unnamed);       // the id is reused
+            Assert.Equal(named, unnamed);       // the new ACL reuses the id of the released one
             Assert.False(access.Allows(lists, unnamed, Permissions.Read, al, skip: false));
         }
     }
 
-    /// <summary>Long lists are checked by their index, short ones entry by entry.</summary>
+    /// <summary>Long ACLs are checked through a lookup index, and short ones by a linear scan. Both must give the same result.</summary>
     [Fact]
     public void An_indexed_long_ACL_grants_the_same_access_as_its_individual_entries()
     {

@@ -11,7 +11,7 @@ public class AclRulesTests
     private static readonly byte[] FromLocalhost = AclBytes.Identities(("ip", "127.0.0.1"));
     private static readonly byte[] Bob = AclBytes.Identities(("ip", "127.0.0.1"), ("digest", "bob:x"));
 
-    // The cases of the transcript acl_invalid, in its order. The IPv6 address is accepted here, but not in 3.8.
+    // These cases follow the recorded ZooKeeper transcript acl_invalid. Unlike ZooKeeper 3.8, Quorate accepts the IPv6 address.
     [Theory]
     [InlineData("world", "somebody", false)]
     [InlineData("auth", "", false)]
@@ -36,7 +36,7 @@ public class AclRulesTests
     [InlineData(null, "x", false)]
     [InlineData("", "", false)]
     [InlineData("world", "anyone", true)]
-    // Further cases.
+    // Cases that are not in the ZooKeeper transcript.
     [InlineData("digest", ":b", true)]
     [InlineData("digest", "a:", false)]
     [InlineData("digest", "a:b:", true)]
@@ -155,7 +155,7 @@ public class AclRulesTests
     {
         var entries = Enumerable.Range(0, 60_000).Select(i => (i, (string?)"digest", (string?)"a:b")).ToArray();
         Assert.Equal(40_000, Fix([.. entries[..40_000], .. entries[..5_000]], FromLocalhost).Length);
-        Assert.Empty(Fix(entries, FromLocalhost));   // above the limit
+        Assert.Empty(Fix(entries, FromLocalhost));   // exceeds the ACL size limit
     }
 
     [Fact]

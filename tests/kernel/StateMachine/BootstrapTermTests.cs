@@ -3,7 +3,10 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.StateMachine;
 
-/// <summary>A new ensemble starts in a term that its clients have not seen, whatever servers they were connected to before.</summary>
+/// <summary>
+/// Tests the choice of a new cluster's first term. It is derived from the wall clock, so that it is higher than the terms that clients have
+/// seen on an earlier cluster.
+/// </summary>
 public sealed class BootstrapTermTests
 {
     private static readonly DateTimeOffset Begin = new(2026, 7, 1, 0, 0, 0, TimeSpan.Zero);
@@ -34,7 +37,8 @@ public sealed class BootstrapTermTests
         var first = Begin.AddDays(1).AddMilliseconds(100);
         Assert.Equal(At(first), At(first.AddMilliseconds(1500)));
         Assert.True(Counter(first.AddMilliseconds(1500)) > Counter(first) + 1_000_000);
-        Assert.True(Counter(first.AddSeconds(60)) < uint.MaxValue / 2);   // the election took long
+        // Even after a slow first election, half of the zxid counter's range remains.
+        Assert.True(Counter(first.AddSeconds(60)) < uint.MaxValue / 2);
         Assert.Equal(0u, BootstrapTerm.FirstCounter(new(1), new(Begin.AddYears(-3).ToUnixTimeMilliseconds())));
         Assert.Equal(0u, BootstrapTerm.FirstCounter(new(1), new(Begin.AddYears(3).ToUnixTimeMilliseconds())));
 

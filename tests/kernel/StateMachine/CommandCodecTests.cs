@@ -5,7 +5,8 @@ namespace Quorate.Tests.StateMachine;
 public class CommandCodecTests
 {
     /// <summary>
-    /// If a leader loses an entry, the next leader proposes the command again and makes a new decision, without parts of the first one.
+    /// The leader adds its decision to a reconfig command before appending it. If that entry is lost, the command is proposed again and the
+    /// next leader decides anew, so no bytes of the first decision may remain.
     /// </summary>
     [Theory]
     [InlineData("")]

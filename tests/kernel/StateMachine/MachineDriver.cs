@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.StateMachine;
 
-/// <summary>Applies commands to a machine, one after the other, as the log does.</summary>
+/// <summary>A test harness that applies commands to a state machine as consecutive log entries.</summary>
 internal sealed class MachineDriver
 {
     private readonly Arena _reply = new();
@@ -27,7 +27,7 @@ internal sealed class MachineDriver
 
     public Changes Changes { get; } = new();
 
-    /// <summary>The record in the reply to the last command.</summary>
+    /// <summary>The encoded body of the reply to the last command.</summary>
     public ReadOnlySpan<byte> Reply => _reply.Written;
 
     public Outcome Apply(in Command command, Term? term = null)

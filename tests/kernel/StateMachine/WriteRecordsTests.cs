@@ -4,7 +4,10 @@ namespace Quorate.Tests.StateMachine;
 
 public class WriteRecordsTests
 {
-    /// <summary>ZooKeeper 3.9.4 first looks up the flags, then the ACL, and last whether the flags need a TTL.</summary>
+    /// <summary>
+    /// ZooKeeper 3.9.4 validates a create in this order: whether the flags are known, the ACL, and whether the flags require a TTL. So only
+    /// unknown flags fail before the null ACL does.
+    /// </summary>
     [Theory]
     [InlineData(0, false), InlineData(5, false), InlineData(6, false), InlineData(7, true), InlineData(-1, true)]
     public void A_multi_with_a_null_ACL_takes_a_zxid_only_if_its_flags_are_unknown(int flags, bool takesZxid)

@@ -3,7 +3,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>A disk in memory that knows which data were flushed. The test decides which unflushed sectors survive a crash.</summary>
+/// <summary>An in-memory disk that tracks which data was flushed. The test decides which unflushed sectors survive a crash.</summary>
 internal sealed class CrashingDisk
 {
     public const int SectorBytes = 512;
@@ -19,17 +19,19 @@ internal sealed class CrashingDisk
     private readonly SortedDictionary<(DiskFileKind, ulong), Image> _files = [];
     private readonly Queue<(Effect Effect, byte[] Bytes)> _requests = new();
 
-    /// <summary>Returns the outcome of a request before it is performed. A request that fails is not performed.</summary>
+    /// <summary>
+    /// A hook for injecting disk errors. It decides each request's outcome in advance, and a request that it fails is not performed.
+    /// </summary>
     public Func<Effect, DiskOutcome> OutcomeOf { get; set; } = _ => DiskOutcome.Done;
 
     public List<string> Log { get; } = [];
     public int Flushes { get; private set; }
     public int Waiting => _requests.Count;
 
-    /// <summary>The next request.</summary>
+    /// <summary>The oldest pending disk request, which will be performed next.</summary>
     public Effect Next => _requests.Peek().Effect;
 
-    /// <summary>Adds the disk requests of a batch.</summary>
+    /// <summary>Queues the given effects as disk requests, and clears the effect list.</summary>
     public void Take(Effects effects)
     {
         for (var i = 0; i < effects.Count; i++)
@@ -40,7 +42,9 @@ internal sealed class CrashingDisk
     /// <summary>Adds a disk request.</summary>
     public void Take(in Effect request, ReadOnlySpan<byte> bytes) => _requests.Enqueue((request, bytes.ToArray()));
 
-    /// <summary>Moves the oldest requests to the end, as a disk may do with requests for another file.</summary>
+    /// <summary>
+    /// Moves the given number of oldest requests to the back of the queue, to simulate a disk that reorders requests for different files.
+    /// </summary>
     public void PostponeOldest(int requests)
     {
         for (; requests > 0; requests--)
@@ -103,7 +107,7 @@ internal sealed class CrashingDisk
         }
     }
 
-    /// <summary>Kills the process. Written data remain, flushed or not, and pending requests are lost.</summary>
+    /// <summary>Simulates a killed process: written data remains, flushed or not, and pending requests are lost.</summary>
     public void Kill() => _requests.Clear();
 
     public CrashingDisk Copy()
@@ -135,7 +139,7 @@ internal sealed class CrashingDisk
         this[kind, number] = bytes;
     }
 
-    /// <summary>Describes the content, for comparisons.</summary>
+    /// <summary>Returns the name and checksum of every file, so that tests can compare two disk states.</summary>
     public string Contents() => string.Join('\n', _files.Select(file => $"{file.Key}:{Digest.Of(file.Value.Written)}"));
 
     private void Write((DiskFileKind, ulong) key, long offset, byte[] bytes)

@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>Records what recovery delivers, as text.</summary>
+/// <summary>Records the snapshot records and log entries that recovery replays, as strings for assertions.</summary>
 internal sealed class RecordingSink : IRecoverySink
 {
     public List<string> Snapshot { get; } = [];
@@ -37,12 +37,15 @@ internal sealed class RecordingSink : IRecoverySink
     {
         Entries.Add((entry.Index, entry.Term, Encoding.UTF8.GetString(body)));
         Commit = entry.Commit > Commit ? entry.Commit : Commit;
-        // The writer held all uncommitted entries in its log buffer when it wrote this record. Track the largest such count.
+        // Track the largest number of entries beyond the commit index. The server that wrote the journal held these uncommitted entries in
+        // memory, and recovery must buffer them too.
         TailMax = Math.Max(TailMax, entry.Index.Value - Commit.Value);
     }
 }
 
-/// <summary>The storage components of a member with a disk in memory, without the rest of the server.</summary>
+/// <summary>
+/// A test harness that runs a member's journal, superblock, snapshots and recovery on an in-memory disk, without the rest of the server.
+/// </summary>
 internal sealed class StorageHarness
 {
     public const ulong DiskId = 0xB1B2_B3B4_B5B6_B7B8;
@@ -68,7 +71,9 @@ internal sealed class StorageHarness
     public SnapshotFiles SnapshotFiles { get; private set; } = null!;
     public LogPosition Last { get; set; }
 
-    /// <summary>Whether there are no other members from which corrupt data can be restored.</summary>
+    /// <summary>
+    /// Whether the server is standalone. It then has no peer from which to repair corrupt data, so recovery fails instead.
+    /// </summary>
     public bool IsAlone { get; init; } = true;
 
     /// <summary>Receives the completions of disk requests from components that the test created itself.</summary>
@@ -126,7 +131,7 @@ internal sealed class StorageHarness
         Disk.Crash(keeps);
     }
 
-    /// <summary>Restarts as another process with the same disk.</summary>
+    /// <summary>Simulates a process restart: returns a new harness that has recovered from the same disk.</summary>
     public StorageHarness Restarted()
     {
         var next = new StorageHarness(Disk, SegmentBytes) { IsAlone = IsAlone };
@@ -142,7 +147,7 @@ internal sealed class StorageHarness
         SnapshotFiles = new(Tickets, snapshots, nextSnapshot);
     }
 
-    /// <summary>Appends entries without writing them.</summary>
+    /// <summary>Appends entries to the journal's memory buffer. They reach the disk only after <c>Submit</c>.</summary>
     public StorageHarness Append(uint term, params ReadOnlySpan<string> bodies)
     {
         foreach (var body in bodies)
@@ -164,14 +169,14 @@ internal sealed class StorageHarness
         return this;
     }
 
-    /// <summary>Truncates the log after one of its positions.</summary>
+    /// <summary>Removes all log entries after the given position.</summary>
     public StorageHarness TruncateAfter(LogPosition position)
     {
         Journal.TruncateAfter(Last = position);
         return this;
     }
 
-    /// <summary>Ends a batch: the appended entries become disk requests, which stay pending.</summary>
+    /// <summary>Queues the disk requests for the entries appended so far, without performing them.</summary>
     public StorageHarness Submit()
     {
         Journal.Submit(_now, _effects);
@@ -210,7 +215,9 @@ internal sealed class StorageHarness
         Disk.Take(_effects);
     }
 
-    /// <summary>Performs all disk requests. No time passes, so the tail mark is not written.</summary>
+    /// <summary>
+    /// Performs all disk requests without advancing the clock, so the journal does not yet write the tail mark that follows an idle period.
+    /// </summary>
     public StorageHarness Settle()
     {
         Disk.Take(_effects);
@@ -225,7 +232,7 @@ internal sealed class StorageHarness
         return this;
     }
 
-    /// <summary>Performs all disk requests, and waits until the tail mark is written.</summary>
+    /// <summary>Performs all disk requests, then advances the clock so that the idle journal writes its tail mark.</summary>
     public StorageHarness Rest()
     {
         Settle();

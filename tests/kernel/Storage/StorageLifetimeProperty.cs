@@ -82,7 +82,7 @@ public class StorageLifetimeProperty
             _folder = _folder.Restarted();
             Assert.Equal(_snapshot == 0 ? [] : ["header state", $"{_snapshot}", "trailer sum"], _folder.Sink.Snapshot);
 
-            // The recovered log is an earlier state of the log, and contains all flushed entries.
+            // The recovered log must be a prefix of some version of the log before the crash, and must contain all flushed entries.
             var bodies = _folder.Bodies;
             _histories.Add(_log);
             var origin = _histories.FindLast(log => log.Count >= _snapshot + bodies.Length

@@ -6,8 +6,8 @@ internal static class Allocated
     private const int AttemptsMax = 5;
 
     /// <summary>
-    /// Returns the bytes that each call of an action allocates. It ignores occasional additional bytes, for example when the runtime
-    /// recompiles a method or another test causes a garbage collection.
+    /// Returns how many bytes one call of the given action allocates. It takes the minimum over several calls, to filter out noise such as
+    /// the runtime recompiling a method or another test causing a garbage collection.
     /// </summary>
     public static long By(Action work)
     {

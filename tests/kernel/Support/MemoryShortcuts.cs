@@ -21,7 +21,7 @@ internal static class MemoryShortcuts
         return copy;
     }
 
-    /// <summary>Kills the process, replaces its disk by a copy, and restarts the member.</summary>
+    /// <summary>Kills the member, overwrites its disk with the given copy, and restarts it.</summary>
     public static void RestartOn(this MemoryMember member, MemoryDisk copy)
     {
         if (!member.IsDown)

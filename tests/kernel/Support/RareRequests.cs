@@ -2,10 +2,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>Requests that only tests write from raw bytes.</summary>
+/// <summary>Encoders for the request types that only tests need to build from raw bytes.</summary>
 internal static class RareRequests
 {
-    /// <summary>Writes the record of createTTL.</summary>
+    /// <summary>Writes the body of a createTTL request.</summary>
     public static void CreateTtl(
         JuteWriter writer, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, ReadOnlySpan<byte> acl, ZnodeKind kind, long ttlMilliseconds)
     {
@@ -13,7 +13,7 @@ internal static class RareRequests
         writer.Long(ttlMilliseconds);
     }
 
-    /// <summary>Writes the record of setACL.</summary>
+    /// <summary>Writes the body of a setACL request.</summary>
     public static void SetAcl(JuteWriter writer, ReadOnlySpan<byte> path, ReadOnlySpan<byte> acl, int version)
     {
         writer.Buffer(path);

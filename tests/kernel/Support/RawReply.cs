@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>A reply frame with its length prefix, and its most important fields.</summary>
+/// <summary>Wraps the raw bytes of a reply, including the length prefix, and decodes the fields that tests commonly check.</summary>
 internal sealed class RawReply(byte[] frame)
 {
     private const int Body = 20;
@@ -24,7 +24,7 @@ internal sealed class RawReply(byte[] frame)
     /// <summary>The version in the Stat at the end of the body.</summary>
     public int Version => BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(frame.Length - StatLength + VersionInStat));
 
-    /// <summary>The owner in the Stat at the end of the body.</summary>
+    /// <summary>The ephemeralOwner field of the Stat at the end of the reply.</summary>
     public long EphemeralOwner => BinaryPrimitives.ReadInt64BigEndian(frame.AsSpan(frame.Length - StatLength + OwnerInStat));
 
     /// <summary>The creation time in the Stat at the end of the body, in milliseconds since 1970.</summary>

@@ -104,7 +104,9 @@ internal static class RequestFrames
 
     public static void Text(JuteWriter writer, string text) => writer.Buffer(System.Text.Encoding.UTF8.GetBytes(text));
 
-    /// <summary>The origin of a connection, as a host reports it.</summary>
+    /// <summary>
+    /// Encodes the client address and any verified identities, which the host passes to the server when a connection opens.
+    /// </summary>
     public static byte[] Origin(string address, int port = 4711, Action<JuteWriter>? verified = null) => Bytes(w =>
     {
         ClientOrigin.Write(w.Arena, System.Text.Encoding.UTF8.GetBytes($"{address}:{port}"), System.Text.Encoding.UTF8.GetBytes(address));

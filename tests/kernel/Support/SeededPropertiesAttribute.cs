@@ -8,20 +8,24 @@ namespace Quorate.Tests.Support;
 
 /// <summary>Makes CsCheck derive all cases of a test from <see cref="TestSeed"/> and the name of the test.</summary>
 /// <remarks>
-/// CsCheck's own seed fixes only the first case. The others come from a generator that each thread seeds with the time, and that only
-/// reflection can replace. The seed that a failure prints still reproduces its case.
+/// CsCheck's seed parameter determines only the first case. Later cases come from a per-thread random generator that is seeded with the
+/// time, so this attribute replaces that generator by reflection. The seed printed for a failure still reproduces the failing case.
 /// </remarks>
 [AttributeUsage(AttributeTargets.Assembly)]
 internal sealed class SeededPropertiesAttribute : BeforeAfterTestAttribute
 {
     private static readonly FieldInfo GeneratorOfThread = typeof(PCG).GetField("threadPCG", BindingFlags.Static | BindingFlags.NonPublic)!;
 
-    /// <summary>Follows an asynchronous test from thread to thread.</summary>
+    /// <summary>
+    /// The current test's random generator. When an async test resumes on another thread, the change handler installs the generator on that
+    /// thread.
+    /// </summary>
     private static readonly AsyncLocal<PCG> GeneratorOfTest = new(static change => GeneratorOfThread.SetValue(null, change.CurrentValue));
 
     public override void Before(MethodInfo methodUnderTest, IXunitTest test)
     {
-        // Further threads would draw from generators of their own. Test classes keep the cores busy anyway.
+        // CsCheck's worker threads would use their own time-seeded generators, making the cases irreproducible. One thread costs little,
+        // because test classes already run in parallel.
         Check.Threads = 1;
         GeneratorOfTest.Value = GeneratorFor(test.TestDisplayName);
     }

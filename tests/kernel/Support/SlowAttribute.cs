@@ -3,8 +3,8 @@ using Xunit.v3;
 namespace Quorate.Tests.Support;
 
 /// <summary>
-/// A test, or a class of tests, that waits for real time, starts many processes or needs a foreign program. Only the full run includes it
-/// (tests/Directory.Build.props).
+/// Marks a test or test class that waits in real time, starts many processes or needs an external program. Such tests run only in the full
+/// test suite (tests/Directory.Build.props).
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class SlowAttribute : Attribute, ITraitAttribute

@@ -19,7 +19,10 @@ internal sealed class SlowTestsFirst : ITestCollectionOrderer
             _ => 2,
         })];
 
-    /// <summary>Returns the only class of a collection, which xUnit names "Test collection for CLASS (id: ...)". Else null.</summary>
+    /// <summary>
+    /// Returns the test class of a single-class collection, parsed from xUnit's display name "Test collection for CLASS (id: ...)". Returns
+    /// null for any other collection.
+    /// </summary>
     private static Type? ClassOf(ITestCollection collection) =>
         collection.TestCollectionDisplayName.Split(' ') is ["Test", "collection", "for", var name, ..]
             ? Assembly.GetEntryAssembly()!.GetType(name)

@@ -1,4 +1,4 @@
-// These attributes apply only to the assembly that has them, so tests/system compiles this file too.
+// Assembly attributes are not inherited through a project reference, so tests/system compiles this file too.
 [assembly: AssemblyFixture(typeof(TestTimeLimit))]
 [assembly: TestCollectionOrderer<SlowTestsFirst>]
 [assembly: SeededProperties]

@@ -8,7 +8,10 @@ namespace Quorate.Tests.Support;
 /// </summary>
 public sealed class TestTimeLimit : INotifyTestLifecycle
 {
-    /// <summary>Longer than any test's own timeout, which gives a more informative failure.</summary>
+    /// <summary>
+    /// The time after which a test counts as hung. It exceeds every test's own timeout, so that those fire first, with their more
+    /// informative messages.
+    /// </summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(16);
 
     private readonly ConcurrentDictionary<string, Timer> _timers = new();
@@ -16,12 +19,15 @@ public sealed class TestTimeLimit : INotifyTestLifecycle
     public TestTimeLimit() =>
         AppDomain.CurrentDomain.UnhandledException += static (_, crash) => File.AppendAllText(CrashLog, $"{crash.ExceptionObject}\n");
 
-    /// <summary>Records why the process crashed, because dotnet test drops its final output. .ci/run prints the file.</summary>
+    /// <summary>
+    /// The file that records why the test process crashed. <c>dotnet test</c> drops the last output of a crashed process, so .ci/run prints
+    /// this file.
+    /// </summary>
     private static string CrashLog => Path.Combine(AppContext.BaseDirectory, "crash.log");
 
     public void OnTestStarting(IXunitTest test)
     {
-        // Explicit tests are campaigns, which may run for hours.
+        // Explicit tests get no time limit: they are long searches over many seeds, which may run for hours.
         if (!test.Explicit)
             _timers[test.UniqueID] = new(Stop, test.TestDisplayName, Limit, Timeout.InfiniteTimeSpan);
     }

@@ -5,8 +5,9 @@ using System.Text.Json.Nodes;
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>
-/// Decodes a frame of a server to JSON in the format of the transcripts. Values that differ between runs are replaced by symbols. Throws an
-/// <see cref="InvalidDataException"/> if the bytes do not match the kind.
+/// Decodes a frame sent by a server into the normalized JSON that the recorded transcripts use. Values that differ between runs, such as
+/// zxids and session ids, are replaced by placeholders. Throws an <see cref="InvalidDataException"/> if the frame is not of the expected
+/// kind.
 /// </summary>
 internal ref struct FrameMeaning
 {
@@ -23,7 +24,7 @@ internal ref struct FrameMeaning
     }
 
     /// <param name="frame">The frame with its length prefix.</param>
-    /// <param name="kind">connect, event, or the name of the operation of a reply.</param>
+    /// <param name="kind">How to decode the frame: "connect", "event", or the name of the operation that it replies to.</param>
     public static JsonObject Of(ReadOnlySpan<byte> frame, string kind, RunSymbols symbols, DateTimeOffset clock)
     {
         var reader = new FrameMeaning(frame[4..], symbols, clock);
@@ -182,13 +183,14 @@ internal ref struct FrameMeaning
             stat["pzxid"] = Zxid();
             return stat;
         }
-        // The root and the system znodes (czxid 0) depend on earlier runs.
+        // The root and the system znodes (czxid 0) outlive a scenario, so their cversion and pzxid depend on earlier scenarios. Use
+        // wildcards for them.
         stat["cversion"] = "*";
         stat["pzxid"] = Long() == _symbols.Base - 1 ? "Z-1" : "*";
         return stat;
     }
 
-    /// <summary>Returns the symbol of a zxid. Zero and −1 stand for themselves.</summary>
+    /// <summary>Reads a zxid and returns its placeholder, such as "Z+3". The special values 0 and −1 are returned as numbers.</summary>
     private JsonNode Zxid()
     {
         var value = Long();
@@ -203,7 +205,10 @@ internal ref struct FrameMeaning
             : _symbols.Time(zxid.GetValue<string>(), value, _clock);
     }
 
-    /// <summary>Returns the symbol of an owner, which for containers and TTL znodes is their kind.</summary>
+    /// <summary>
+    /// Reads a Stat's ephemeralOwner and returns the session's placeholder. Zero and the special values that mark container and TTL znodes
+    /// are returned as numbers.
+    /// </summary>
     private JsonNode Owner()
     {
         var value = Long();
@@ -251,7 +256,10 @@ internal ref struct FrameMeaning
         return _payload.Slice(_at - count, count);
     }
 
-    /// <summary>Decodes UTF-8 with surrogates of three bytes each, as Java encodes characters beyond the basic plane.</summary>
+    /// <summary>
+    /// Decodes UTF-8, also accepting surrogates encoded as three bytes each (CESU-8), which is how ZooKeeper's Java code writes characters
+    /// outside the Basic Multilingual Plane.
+    /// </summary>
     private static string Utf16(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder(bytes.Length);

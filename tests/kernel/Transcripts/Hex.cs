@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Transcripts;
 
-/// <summary>Hexadecimal numbers in the format of the transcripts: lower case, with {hh*N} for repeated bytes.</summary>
+/// <summary>
+/// Converts between bytes and the hex strings in transcripts, which are lowercase and write a run of N equal bytes as {hh*N}.
+/// </summary>
 internal static partial class Hex
 {
     public static byte[] Parse(string text)

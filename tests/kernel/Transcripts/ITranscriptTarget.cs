@@ -1,9 +1,11 @@
 namespace Quorate.Tests.Transcripts;
 
-/// <summary>A server for replaying transcripts: behind a socket in real time, or a kernel in virtual time.</summary>
+/// <summary>
+/// A server against which recorded transcripts are replayed: either a real one reached over a socket, or an in-process one in virtual time.
+/// </summary>
 internal interface ITranscriptTarget
 {
-    /// <summary>The clock from which the server takes the times of znodes.</summary>
+    /// <summary>The server's wall clock, which determines the ctime and mtime of znodes.</summary>
     DateTimeOffset Clock { get; }
 
     ITranscriptConnection Open();
@@ -12,7 +14,7 @@ internal interface ITranscriptTarget
     void Sleep(TimeSpan time);
 }
 
-/// <summary>A connection of a client. Its methods do not throw if the server has closed it.</summary>
+/// <summary>A client connection to the server under test. Its methods do not throw if the server has closed the connection.</summary>
 internal interface ITranscriptConnection : IDisposable
 {
     /// <summary>Sends bytes. They are lost if the server has closed the connection.</summary>

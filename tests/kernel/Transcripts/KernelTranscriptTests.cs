@@ -2,10 +2,13 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Transcripts;
 
-/// <summary>Replays all transcripts directly on the kernel, in virtual time, including expired sessions.</summary>
+/// <summary>
+/// Replays the recorded ZooKeeper conversations against an in-process server. Time is virtual, so even the scenarios that wait for a
+/// session to expire are fast.
+/// </summary>
 public sealed class KernelTranscriptTests
 {
-    /// <summary>The settings of the recordings (tickTime 500).</summary>
+    /// <summary>Settings equivalent to those of the ZooKeeper from which the transcripts were recorded (tickTime=500).</summary>
     internal static readonly Settings Recorded = new()
     {
         MinSessionTimeout = TimeSpan.FromMilliseconds(1000),

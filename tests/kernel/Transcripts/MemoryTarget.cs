@@ -4,7 +4,9 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Transcripts;
 
-/// <summary>A kernel in this process. Time advances only while a transcript waits.</summary>
+/// <summary>
+/// An in-process server for replaying transcripts. Its virtual clock advances only while the replay sleeps or waits for a reply.
+/// </summary>
 internal sealed class MemoryTarget : ITranscriptTarget, IDisposable
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);

@@ -6,8 +6,8 @@ using System.Text.Json.Nodes;
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>
-/// Formats JSON in a canonical way: sorted keys, and only ASCII. The transcripts sort unordered lists by this text, so comparisons must use
-/// the same one.
+/// Formats JSON canonically, with sorted keys and only ASCII characters. Unordered lists in the recorded transcripts are sorted by this
+/// representation, so actual replies must be sorted by exactly the same one.
 /// </summary>
 internal static class PlainJson
 {

@@ -3,7 +3,8 @@ using System.Buffers.Binary;
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>
-/// A server that replies exactly as recorded, whatever the requests are. The replayer must accept it, and notice each changed byte.
+/// A fake server for testing the replayer itself. It plays back the replies of a transcript regardless of the requests, so a replay must
+/// pass unless the test has altered a reply.
 /// </summary>
 internal sealed class RecordedTarget : ITranscriptTarget
 {
@@ -22,7 +23,8 @@ internal sealed class RecordedTarget : ITranscriptTarget
     public DateTimeOffset Clock { get; }
 
     /// <summary>
-    /// Opens the next connection: first that of the preparation, then those of the scenario, and finally that of the cleanup.
+    /// Opens the next connection. The replayer first opens one connection for setup, then the scenario's recorded connections, and finally
+    /// those for cleanup.
     /// </summary>
     public ITranscriptConnection Open()
     {
@@ -60,7 +62,8 @@ internal sealed class RecordedTarget : ITranscriptTarget
 
         public Arrival ReceiveFrame(TimeSpan timeout, out byte[] frame)
         {
-            // A replay that stopped early does its cleanup on a connection of the scenario, where it finds no frame.
+            // If a replay stops early, its cleanup may be handed a recorded connection that the scenario never opened. So running out of
+            // frames is not an error, and looks like a closed connection.
             if (_group.Count == 0 && events.TryDequeue(out var next) && next is ReceiveEvent receive)
                 foreach (var one in receive.Frames.Reverse())
                     _group.Enqueue(one.Bytes);
@@ -78,7 +81,10 @@ internal sealed class RecordedTarget : ITranscriptTarget
         }
     }
 
-    /// <summary>Grants all sessions, has an empty tree, and replies to all requests with success and the base zxid.</summary>
+    /// <summary>
+    /// A fake connection for the replayer's setup and cleanup. It accepts any session, lists no children, and answers every request with
+    /// success and the given zxid.
+    /// </summary>
     private sealed class Control(long zxid) : ITranscriptConnection
     {
         private byte[] _answer = [];

@@ -5,16 +5,22 @@ namespace Quorate.Tests.Transcripts;
 
 /// <summary>The result of a replay.</summary>
 /// <param name="Difference">The first difference, with its line, or null.</param>
-/// <param name="Ended">The end of each event, relative to the start. Events after a difference are missing.</param>
+/// <param name="Ended">
+/// The time at which each event finished, relative to the start of the replay. The replay stops at the first difference.
+/// </param>
 internal sealed record Playing(string? Difference, IReadOnlyList<TimeSpan> Ended);
 
 /// <summary>Replays a transcript on a server and reports differences.</summary>
 internal sealed class Replayer(ITranscriptTarget target)
 {
-    /// <summary>The maximum time for an expected frame or close. Scenarios with expired sessions need much less.</summary>
+    /// <summary>
+    /// How long to wait for an expected frame or disconnect. Even scenarios that wait for a session to expire need much less.
+    /// </summary>
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(12);
 
-    /// <summary>Returns the first difference, with its line, or null.</summary>
+    /// <summary>
+    /// Replays the given transcript. Returns the first difference from the recording, with its line number, or null if there is none.
+    /// </summary>
     public string? Replay(Transcript transcript) => Play(transcript).Difference;
 
     /// <summary>Replays a transcript to its end or to the first difference.</summary>
@@ -33,7 +39,7 @@ internal sealed class Replayer(ITranscriptTarget target)
         }
     }
 
-    /// <summary>A single replay.</summary>
+    /// <summary>Holds the open connections of one replay, and executes the transcript's events.</summary>
     private sealed class Run(ITranscriptTarget target, RunSymbols symbols)
     {
         private readonly SortedDictionary<int, ITranscriptConnection> _connections = [];
@@ -142,7 +148,10 @@ internal sealed class Replayer(ITranscriptTarget target)
             return MaskedMismatch(expected, frame);
         }
 
-        /// <summary>Compares the bytes outside of the variable spans, because decoding may ignore errors, such as a wrong length.</summary>
+        /// <summary>
+        /// Compares the raw bytes of two frames, except for the fields that vary between runs. Comparing only the decoded values could miss
+        /// encoding errors, such as a wrong length.
+        /// </summary>
         private static string? MaskedMismatch(ExpectedFrame expected, byte[] frame)
         {
             var (want, got) = (expected.Bytes.ToArray(), frame.ToArray());

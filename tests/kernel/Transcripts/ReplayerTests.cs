@@ -2,10 +2,12 @@ using CsCheck;
 
 namespace Quorate.Tests.Transcripts;
 
-/// <summary>The replayer without a server: it must accept the recording, and nothing else.</summary>
+/// <summary>
+/// Tests the transcript replayer against a fake server: it must accept the recorded replies, and report any altered ones.
+/// </summary>
 public sealed class ReplayerTests
 {
-    /// <summary>A position for a change in a recorded frame, outside of the variable spans.</summary>
+    /// <summary>Identifies the byte of a recorded frame that a test alters.</summary>
     private readonly record struct Place(string Scenario, int Event, int Frame, int Offset);
 
     private static readonly string[] AllNames = [.. TranscriptFiles.Recorded.Select(row => row.Data)];
@@ -46,7 +48,7 @@ public sealed class ReplayerTests
     public void A_value_that_contradicts_its_symbol_is_reported(string symbol, string scenario)
     {
         var transcript = TranscriptFiles.Load(scenario);
-        // The last use, because the first one may define the symbol.
+        // Alter the placeholder's last occurrence. The first one may bind its value, in which case any value is accepted there.
         var (at, frame, mask) = Uses(transcript, symbol).Last();
         var mangled = With(transcript, new(scenario, at, frame, mask.Offset), bytes => bytes[mask.Offset + 7] ^= 0x40);
         Assert.Contains(scenario, new Replayer(new RecordedTarget(mangled)).Replay(transcript), StringComparison.Ordinal);

@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>
-/// The values of a transcript's symbols in this run: zxids relative to <see cref="Base"/>, sessions and passwords in the order in which the
-/// server created them, and times by their transaction.
+/// Maps a transcript's placeholders to their actual values in one replay. Zxids (Z+n) are relative to <see cref="Base"/>, sessions (Sn) and
+/// passwords (Pn) are numbered in order of creation, and timestamps (T) are identified by the zxid of their transaction.
 /// </summary>
 internal sealed class RunSymbols(long baseZxid)
 {
@@ -13,14 +13,14 @@ internal sealed class RunSymbols(long baseZxid)
     private readonly List<byte[]?> _passwords = [];
     private readonly Dictionary<string, long> _times = [];
 
-    /// <summary>The zxid of the closeSession at the end of the preparation.</summary>
+    /// <summary>The zxid to which all zxids in a transcript are relative: that of the closeSession request that ends the setup.</summary>
     public long Base { get; } = baseZxid;
 
-    /// <summary>The granted sessions with their passwords.</summary>
+    /// <summary>The sessions that the server has created during this replay, with their passwords.</summary>
     public IEnumerable<(long Session, byte[] Password)> Granted =>
         _sessions.Zip(_passwords).Where(pair => pair.Second is not null).Select(pair => (pair.First, pair.Second!));
 
-    /// <summary>Returns the bytes for a symbol in a request.</summary>
+    /// <summary>Returns the actual bytes to substitute for the given placeholder in a request.</summary>
     public byte[] Value(string symbol) => symbol[0] switch
     {
         'S' => Big(_sessions[Index(symbol)]),
@@ -31,7 +31,9 @@ internal sealed class RunSymbols(long baseZxid)
 
     public string Zxid(long value) => string.Create(CultureInfo.InvariantCulture, $"Z{value - Base:+0;-0;+0}");
 
-    /// <summary>Returns the symbol of the session id in a ConnectResponse, and creates one for a new id.</summary>
+    /// <summary>
+    /// Returns the placeholder (S0, S1, ...) for a session id from a ConnectResponse, assigning the next one if the id is new.
+    /// </summary>
     public string Issued(long session)
     {
         if (!_sessions.Contains(session))
@@ -44,7 +46,10 @@ internal sealed class RunSymbols(long baseZxid)
 
     public string Session(long session) => _sessions.IndexOf(session) is var at and >= 0 ? $"S{at}" : "S?";
 
-    /// <summary>Returns the symbol of a session's password. The first password of a session is the right one.</summary>
+    /// <summary>
+    /// Returns the placeholder for a session's password, or "P?" if the password differs from the first one that the server sent for that
+    /// session.
+    /// </summary>
     public string Password(long session, byte[] password)
     {
         var at = _sessions.IndexOf(session);
@@ -52,7 +57,10 @@ internal sealed class RunSymbols(long baseZxid)
         return password.AsSpan().SequenceEqual(_passwords[at]) ? $"P{at}" : "P?";
     }
 
-    /// <summary>Returns the symbol of a time. All times of a transaction must be equal and near the clock's.</summary>
+    /// <summary>
+    /// Returns the placeholder for a znode timestamp. Returns an error marker instead if the timestamp is more than a day from the server's
+    /// clock, or differs from an earlier timestamp with the same zxid.
+    /// </summary>
     public string Time(string zxid, long milliseconds, DateTimeOffset clock)
     {
         if (Math.Abs(milliseconds - clock.ToUnixTimeMilliseconds()) > TimeSpan.FromDays(1).TotalMilliseconds)

@@ -3,7 +3,8 @@ using System.Text.Json.Nodes;
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>
-/// A recorded scenario of the wire protocol: the bytes to and from a server, in order, with marks for the spans that differ between runs.
+/// A recorded conversation with ZooKeeper: the bytes sent and received, in order, with placeholders for the fields that differ between
+/// runs.
 /// </summary>
 internal sealed record Transcript(string Name, string About, IReadOnlyList<TranscriptEvent> Events)
 {
@@ -46,11 +47,15 @@ internal sealed record Transcript(string Name, string About, IReadOnlyList<Trans
         spans is null ? [] : [.. spans.AsArray().Select(span => new Span((int)span![0]!, (int)span[1]!, (string)span[2]!))];
 }
 
-/// <summary>A byte range whose value is known only at run time. The offset counts the frame's length prefix.</summary>
+/// <summary>
+/// The bytes of a frame that hold a value known only at run time, such as a session id. The offset is measured from the start of the length
+/// prefix.
+/// </summary>
 internal readonly record struct Span(int Offset, int Length, string Symbol);
 
 /// <summary>
-/// An expected frame: its bytes, the kind for decoding them, their normalized meaning, and the spans that differ between runs.
+/// A recorded frame that the server must send: its raw bytes, its message type, its decoded JSON form, and the byte ranges that may differ
+/// between runs.
 /// </summary>
 internal sealed record ExpectedFrame(byte[] Bytes, string Kind, JsonObject Meaning, Span[] Masks);
 
@@ -66,7 +71,7 @@ internal sealed record ClosedEvent(int Line, int Connection) : TranscriptEvent(L
 
 internal sealed record SendEvent(int Line, int Connection, byte[] Bytes, string Note, Span[] Substitutes) : TranscriptEvent(Line);
 
-/// <summary>The next frames of a connection. Several frames may arrive in any order.</summary>
+/// <summary>A transcript step that expects one or more frames on a connection, in any order.</summary>
 internal sealed record ReceiveEvent(int Line, int Connection, ExpectedFrame[] Frames) : TranscriptEvent(Line);
 
 internal sealed record ReceiveRawEvent(int Line, int Connection, byte[] Bytes) : TranscriptEvent(Line);

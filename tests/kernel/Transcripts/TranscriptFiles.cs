@@ -1,8 +1,8 @@
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>
-/// The transcripts in the output folder: <c>vectors</c> was recorded from ZooKeeper 3.9.5, and <c>vectors38</c> from the packaged version
-/// 3.8.0.
+/// Locates the recorded transcripts in the build output. <c>vectors</c> was recorded from ZooKeeper 3.9.5, and <c>vectors38</c> from the
+/// Linux distribution's ZooKeeper 3.8.0 package.
 /// </summary>
 internal static class TranscriptFiles
 {
@@ -12,19 +12,21 @@ internal static class TranscriptFiles
     private static readonly string[] NotCopied =
         ["acl_invalid", "conn_reattach_wrong_password_kicks_open_connection", "setwatches_catch_up_not_filtered"];
 
-    /// <summary>All transcripts of 3.9.5.</summary>
+    /// <summary>The names of all transcripts recorded from ZooKeeper 3.9.5.</summary>
     public static TheoryData<string> Recorded => [.. Names("vectors")];
 
     /// <summary>The transcripts that Quorate must reproduce.</summary>
     public static TheoryData<string> Expected => [.. Names("vectors").Except(NotCopied)];
 
-    /// <summary>The transcripts that the packaged ZooKeeper must reproduce.</summary>
+    /// <summary>
+    /// The names of the transcripts recorded from the Linux distribution's ZooKeeper 3.8.0, which that server must reproduce.
+    /// </summary>
     public static TheoryData<string> Packaged => [.. Names("vectors38")];
 
-    /// <summary>Loads a transcript of 3.9.5.</summary>
+    /// <summary>Loads a transcript recorded from ZooKeeper 3.9.5.</summary>
     public static Transcript Load(string name) => Transcript.Load(PathOf("vectors", name));
 
-    /// <summary>Loads a transcript of 3.8.0.</summary>
+    /// <summary>Loads a transcript recorded from ZooKeeper 3.8.0.</summary>
     public static Transcript LoadPackaged(string name) => Transcript.Load(PathOf("vectors38", name));
 
     private static IEnumerable<string> Names(string folder) =>

@@ -107,7 +107,7 @@ public class BlobTests
         blobs.Free(blob);
         blobs.Compact(new Owners());
         Assert.Equal(0, blobs.RetainedBytes);
-        Assert.Equal(blob, blobs.Store(0, bytes));   // its number is reused
+        Assert.Equal(blob, blobs.Store(0, bytes));   // The released chunk's number is reused, so the new blob gets the same handle.
     }
 
     [Fact]

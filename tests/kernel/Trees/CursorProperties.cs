@@ -159,7 +159,10 @@ public class CursorProperties
         return sink.Records;
     }
 
-    /// <summary>Loads the ACLs in their original order, and then the znodes in a random order.</summary>
+    /// <summary>
+    /// Builds a tree from the given snapshot records. The ACLs are loaded first, and the znodes are shuffled to show that their order does
+    /// not matter.
+    /// </summary>
     private static Tree Load(List<byte[]> records, SeededRandom random)
     {
         var tree = new Tree(0xABCD);

@@ -3,7 +3,9 @@ using Quorate.Kernel.Primitives;
 
 namespace Quorate.Tests.Trees;
 
-/// <summary>The hash functions of digests and tables. Stored digests depend on them, so they must never change.</summary>
+/// <summary>
+/// Tests the hash functions behind state digests and hash tables. Digests are stored on disk, so the functions' results must never change.
+/// </summary>
 public class DigestTests
 {
     [Fact]

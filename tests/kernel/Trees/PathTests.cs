@@ -130,7 +130,7 @@ public class PathTests
         Assert.Equal(suffix, Encoding.UTF8.GetString(arena.Written));
     }
 
-    /// <summary>The documented rule, for decoded UTF-16 units.</summary>
+    /// <summary>A reference implementation of ZooKeeper's documented path rules, which are stated in terms of UTF-16 code units.</summary>
     private static bool IsValid(string path) =>
         path.StartsWith('/') && (path == "/" || path[1..].Split('/').All(c => c is not ("" or "." or ".."))) && path.All(unit =>
             unit is not (<= '\u001f' or (>= '\u007f' and <= '\u009f') or (>= '\ud800' and <= '\uf8ff') or >= '\ufff0'));

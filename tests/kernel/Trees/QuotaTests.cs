@@ -2,7 +2,10 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Trees;
 
-/// <summary>The first two tests follow the transcripts quota_soft and quota_hard_needs_enforce.</summary>
+/// <summary>
+/// Tests quota accounting and enforcement. The first two tests follow the recorded ZooKeeper transcripts quota_soft and
+/// quota_hard_needs_enforce.
+/// </summary>
 public class QuotaTests
 {
     private const string Limits = "/zookeeper/quota/v/q/zookeeper_limits", Stats = "/zookeeper/quota/v/q/zookeeper_stats";

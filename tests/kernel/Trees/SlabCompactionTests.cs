@@ -3,7 +3,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Trees;
 
-/// <summary>A slab that releases the memory of its free slots.</summary>
+/// <summary>Tests that compacting a slab allocator releases the memory of its free slots.</summary>
 public class SlabCompactionTests
 {
     private const int ElementBytes = 40, ChunkSlots = 1024;

@@ -78,7 +78,7 @@ internal static class TreeExtensions
     }
 }
 
-/// <summary>Keeps the records of a snapshot.</summary>
+/// <summary>A snapshot sink that collects the written records in a list, for tests to inspect or load.</summary>
 internal sealed class RecordList : ISnapshotSink
 {
     public List<byte[]> Records { get; } = [];

@@ -3,7 +3,10 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Trees;
 
-/// <summary>A simple tree for comparison: a dictionary of objects, which a transaction copies completely.</summary>
+/// <summary>
+/// A naive reference model against which the real znode tree is checked. It is a dictionary of paths, and implements rollback by copying
+/// all of it.
+/// </summary>
 internal sealed class TreeModel
 {
     public sealed record Node
@@ -99,7 +102,7 @@ internal sealed class TreeModel
             && (bytes == 0 || limits[3] < 0 || stats[1] + bytes <= limits[3]);
     }
 
-    /// <summary>Compares the whole visible state of a tree.</summary>
+    /// <summary>Asserts that everything observable in the given tree matches this model.</summary>
     public void AssertSame(Tree tree)
     {
         Assert.Equal(_nodes.Count, tree.Count);

@@ -4,7 +4,10 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Trees;
 
-/// <summary>A random step. Its numbers select among the existing znodes, so that each step has an effect.</summary>
+/// <summary>
+/// A random tree operation for property tests. Its target is an index into the existing znodes rather than a random path, so that few
+/// operations are no-ops.
+/// </summary>
 internal readonly record struct TreeOp(int Kind, int Where, int What, int How)
 {
     private static readonly Gen<int> Number = CsCheck.Gen.Int[0, 999];
@@ -13,7 +16,7 @@ internal readonly record struct TreeOp(int Kind, int Where, int What, int How)
         CsCheck.Gen.Select(CsCheck.Gen.Int[0, 99], Number, Number, Number, (kind, where, what, how) => new TreeOp(kind, where, what, how));
 }
 
-/// <summary>A tree and its model, which perform the same steps.</summary>
+/// <summary>Applies the same operations to a real tree and to its reference model, so that tests can compare them.</summary>
 internal sealed class TreePair
 {
     private static readonly string[] Names = ["a", "b", "c", "dd", "é", "a-rather-long-name-0000000001"];
@@ -24,7 +27,10 @@ internal sealed class TreePair
 
     public TreePair(ulong hashKey = 0x1234) => (Tree, Model) = (new(hashKey), new());
 
-    /// <summary>Creates a pair with another tree, which must continue like that of <paramref name="other"/>.</summary>
+    /// <summary>
+    /// Pairs <paramref name="tree"/> with a copy of the model of <paramref name="other"/>, to check that it behaves like the tree of
+    /// <paramref name="other"/> from now on.
+    /// </summary>
     public TreePair(Tree tree, TreePair other) => (Tree, Model, _zxid) = (tree, other.Model.Clone(), other._zxid);
 
     public Tree Tree { get; }
@@ -102,7 +108,9 @@ internal sealed class TreePair
         Create(op, parent, (parent == "/" ? "/" : parent + "/") + names[op.What % names.Length]);
     }
 
-    /// <summary>Creates a quota for an existing path, with all znodes that belong to it.</summary>
+    /// <summary>
+    /// Sets a quota on an existing path, by creating its limits and stats znodes and their parents under /zookeeper/quota.
+    /// </summary>
     private void CreateQuota(TreeOp op)
     {
         var home = "/zookeeper/quota";

@@ -3,7 +3,9 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Wire;
 
-/// <summary>The frames that only clients write, decoded as on a server, and the frames that only clients read.</summary>
+/// <summary>
+/// Tests the client side of the wire protocol: requests must decode correctly with the server's readers, and replies with the client's.
+/// </summary>
 public class ClientFramesTests
 {
     private static readonly byte[] Password = [.. Enumerable.Range(1, ConnectResponse.PasswordLength).Select(i => (byte)i)];

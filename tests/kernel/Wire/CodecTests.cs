@@ -10,7 +10,7 @@ public class CodecTests
 {
     private static readonly Gen<byte[]> Buffers = Gen.Byte.Array[0, 40];
 
-    /// <summary>The reader of each record. It returns true if the record is complete.</summary>
+    /// <summary>A valid sample of each record type, with a function that decodes that type and returns whether it succeeded.</summary>
     private static readonly (string Name, byte[] Record, Func<byte[], bool> Reads)[] Records =
     [
         ("create", Bytes(w => { w.Buffer("/a"u8); w.Buffer("x"u8); OpenToAll(w); w.Int(0); }),

@@ -10,7 +10,7 @@ public class IpLiteralTests
 {
     private static readonly Gen<IPAddress> GenV4 = Gen.Byte.Array[4].Select(bytes => new IPAddress(bytes));
 
-    // Groups of only zeros or ones make shortened and mapped addresses likely.
+    // Favor the groups 0000 and ffff, so that "::" abbreviations and IPv4-mapped addresses are generated often.
     private static readonly Gen<IPAddress> GenV6 =
         Gen.OneOf(Gen.Const((ushort)0), Gen.Const((ushort)0xFFFF), Gen.UShort).Array[8].Select(groups =>
             new IPAddress([.. groups.SelectMany(group => new[] { (byte)(group >> 8), (byte)group })]));
@@ -43,7 +43,7 @@ public class IpLiteralTests
     [InlineData("0.0.0.0", "::ffff:0:0")]
     [InlineData("127.0.0.1", "::ffff:7f00:1")]
     [InlineData("255.255.255.255", "::ffff:ffff:ffff")]
-    [InlineData("010.000.001.09", "::ffff:a00:109")]     // decimal, whatever the leading zeros
+    [InlineData("010.000.001.09", "::ffff:a00:109")]     // leading zeros do not mean octal
     [InlineData("::", "0:0:0:0:0:0:0:0")]
     [InlineData("::1", "0:0:0:0:0:0:0:1")]
     [InlineData("1::", "1:0:0:0:0:0:0:0")]
@@ -117,7 +117,7 @@ public class IpLiteralTests
     [InlineData("/8")]
     [InlineData("::1/129")]
     [InlineData("::1/")]
-    [InlineData("::ffff:10.0.0.0/95")]   // neither an IPv4 prefix nor one that an IPv6 client could match
+    [InlineData("::ffff:10.0.0.0/95")]   // an IPv4-mapped prefix must have at least 96 bits
     public void Invalid_prefixes_are_refused(string text) => Assert.False(IpPrefix.TryParse(Encoding.UTF8.GetBytes(text), out _));
 
     [Fact]

@@ -4,7 +4,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Wire;
 
-/// <summary>The table of request types is complete and matches the code that reads requests.</summary>
+/// <summary>Tests that the table of operations covers every request type and agrees with the request decoders.</summary>
 public class OperationTableTests
 {
     public static TheoryData<OpCode> Requests => [.. Enum.GetValues<OpCode>().Except([OpCode.Notification, OpCode.Error])];
@@ -18,7 +18,10 @@ public class OperationTableTests
         Assert.Equal(row.Kind is OperationKind.None or OperationKind.MultiOnly, Operations.IsUnknown(op));
     }
 
-    /// <summary>An empty record is malformed. An operation without a reader would violate an invariant.</summary>
+    /// <summary>
+    /// Decoding empty input must report it as malformed. If an operation that is allowed in a multi had no decoder, the call would fail an
+    /// invariant check instead.
+    /// </summary>
     [Theory, MemberData(nameof(Requests))]
     public void Operations_of_a_multi_have_a_reader(OpCode op)
     {

@@ -1,5 +1,6 @@
-// A candidate in its own process, which the tests pause and cut off. Only the master works, in transactions of its leadership.
-// The arguments are the servers and the name of the candidate.
+// A leader election candidate that tests run as a separate process, so that they can pause and disconnect it. While it is the master, it
+// writes to a ledger znode in transactions that fail once it has lost the leadership. Arguments: the connection string and the candidate's
+// name.
 using System.Text;
 using Quorate;
 
@@ -7,7 +8,7 @@ const string Election = "/batch/master", Ledger = "/batch-ledger";
 
 await BeCandidate(args[0], args[1]);
 
-// Sessions can end. In each new session, this copy becomes a candidate again.
+// Runs for election forever. After an error such as a session expiry, it rejoins the election.
 async Task BeCandidate(string servers, string name)
 {
     void Say(string what) => Console.WriteLine($"{name} (PID {Environment.ProcessId}): {what}");
@@ -41,7 +42,7 @@ async Task Work(Leadership master, Action<string> say)
     for (var number = 1; master.MayAct; number++)
         try
         {
-            // The service carries this out only if this copy is still the master, however late the request arrives.
+            // The server applies this write only if this process is still the master, however late the request arrives.
             await master.Transaction().SetData(Ledger, Encoding.UTF8.GetBytes($"{master.FencingToken} {number}")).CommitAsync();
             say($"wrote {number} with token {master.FencingToken}");
             await Task.Delay(500);
@@ -51,6 +52,6 @@ async Task Work(Leadership master, Action<string> say)
             say($"could not write: {problem.Message}");
             await Task.Delay(200);
         }
-    // MayAct turns false by the lease deadline on the local clock, even without a connection.
+    // The loop ends even without a connection, because MayAct becomes false when the lease expires on the local clock.
     say($"no longer MASTER: {master.EndReason}");
 }

@@ -1,5 +1,6 @@
-// A leader for PausedLeaderTests. It becomes the leader and prints its token. Then it sends each line of its input to a database and to a
-// web service, without another look at its leadership, and prints their answers.
+// A helper process for PausedLeaderTests. It wins an election and prints its fencing token. Then it writes each line of stdin to a database
+// and to a web service, and prints whether they accepted it. It deliberately never rechecks its leadership, so only the fencing token can
+// stop a stale write.
 using Npgsql;
 using Quorate;
 

@@ -2,8 +2,8 @@ using System.Reflection;
 using Microsoft.Coyote;
 using Microsoft.Coyote.Rewriting;
 
-// Rewrites the assemblies in a rewrite.json, so that Coyote controls their scheduling. Coyote's own command-line tool does not run on this
-// version of .NET, and the entry point of the library is internal. So this program uses reflection.
+// Instruments the assemblies listed in the given rewrite.json, so that Microsoft Coyote can control their task scheduling. Coyote's own
+// command-line tool does not run on this version of .NET, so this program calls the library's internal entry point by reflection.
 const BindingFlags Any = BindingFlags.Static | BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 var engine = typeof(RewritingEngine).Assembly;
 var core = typeof(Configuration).Assembly;

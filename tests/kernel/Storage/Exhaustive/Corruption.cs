@@ -3,7 +3,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>A single fault of a flushed file, or the loss of the tail mark together with segments.</summary>
+/// <summary>
+/// A disk fault that the search injects: either one flushed file is corrupted or deleted, or the tail mark file is deleted along with the
+/// newest log segments.
+/// </summary>
 /// <param name="Name">The file.</param>
 /// <param name="Result">The file after the fault; null if it is deleted.</param>
 /// <param name="Offset">Where the fault begins.</param>
@@ -18,13 +21,15 @@ internal sealed record Corruption(DiskFile Name, FileImage? Result, int Offset, 
     /// <summary>Whether a segment is deleted, or truncated within its preamble.</summary>
     public bool LosesSegment => Name.Kind == DiskFileKind.Journal && Result is not { Bytes.Length: >= SegmentHeader.RecordsAt };
 
-    /// <summary>Whether no slot of the tail mark remains.</summary>
+    /// <summary>Whether this fault destroys both slots of the tail mark file.</summary>
     public bool LosesTailMark =>
         Name.Kind == DiskFileKind.TailMark && DataFolderReport.TailMark(Result?.Bytes).All(static slot => slot.Sequence == 0);
 
     public bool HitsHeader => Name.Kind == DiskFileKind.Journal && Offset < SegmentHeader.RecordsAt && Offset % FileImage.PageBytes == 0;
 
-    /// <summary>Returns the faults of the whole file, of each page, and of each sector that is in use.</summary>
+    /// <summary>
+    /// Enumerates the faults to inject into the given file: its deletion, and the corruption of each page and sector that holds data.
+    /// </summary>
     public static IEnumerable<Corruption> AllOf(FileImage file)
     {
         if (file.Name.IsSetAside)

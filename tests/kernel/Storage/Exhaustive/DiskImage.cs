@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>An immutable data directory. A change returns a new one, which shares the other files.</summary>
+/// <summary>An immutable image of a data directory. A change returns a new image that shares the unchanged files.</summary>
 internal sealed class DiskImage(FileImage[] files)
 {
     public IReadOnlyList<FileImage> Files => files;
@@ -20,7 +20,7 @@ internal sealed class DiskImage(FileImage[] files)
         return at < 0 ? new([.. files, .. replacement]) : new([.. files.AsSpan(0, at), .. replacement, .. files.AsSpan(at + 1)]);
     }
 
-    /// <summary>Returns the directory after a request.</summary>
+    /// <summary>Returns the image that results from performing the given disk request.</summary>
     public DiskImage Perform(in Effect request, byte[] bytes)
     {
         var name = request.Place.File;
@@ -31,13 +31,14 @@ internal sealed class DiskImage(FileImage[] files)
             EffectKind.DiskWrite => With(name, file.Write((int)request.Place.Offset, bytes)),
             EffectKind.DiskFlush when !file.IsFlushed => With(name, FileImage.Flushed(name, file.Bytes)),
             EffectKind.DiskDrop => With(name, null),
-            // Recovery reads only the names of set-aside copies. Omitting their content merges more states, which shrinks the search.
+            // Recovery never reads the backup copies made before a repair, only their names. Leaving them empty makes more disk states
+            // equal, which shrinks the search.
             EffectKind.DiskSetAside => With(name.ToSetAside(), FileImage.Flushed(name.ToSetAside(), [])),
             _ => this,
         };
     }
 
-    /// <summary>Returns the bytes with which a request completes.</summary>
+    /// <summary>Returns the data that the given read or list request yields. Other requests yield nothing.</summary>
     public ReadOnlySpan<byte> Read(in Effect request) => request.Kind switch
     {
         EffectKind.DiskRead => SealedBlock.At(files[IndexOf(request.Place.File)].Bytes, (int)request.Place.Offset, request.Place.Length),

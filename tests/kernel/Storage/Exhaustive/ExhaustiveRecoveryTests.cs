@@ -2,7 +2,9 @@ using static Quorate.Tests.Storage.StorageStep;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>All short histories of a member's storage, with crashes and corruption: see <see cref="StorageSearch"/>.</summary>
+/// <summary>
+/// Tests recovery against every short sequence of storage operations, crashes and corruption, using <see cref="StorageSearch"/>.
+/// </summary>
 public class ExhaustiveRecoveryTests(ITestOutputHelper output)
 {
     private static readonly StorageStep[] StepsOfSingleServer = [AppendOne, AppendTwo, Idle, Snapshot, SnapshotBeforeLast];

@@ -5,7 +5,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>An immutable file: what a process reads from it, and what it held at its last flush.</summary>
+/// <summary>An immutable image of a file, with both its current content and its content at the last flush.</summary>
 internal sealed class FileImage(DiskFile name, byte[] bytes, byte[] flushed)
 {
     public const int SectorBytes = 512, PageBytes = 4096;
@@ -33,7 +33,8 @@ internal sealed class FileImage(DiskFile name, byte[] bytes, byte[] flushed)
     }
 
     /// <summary>
-    /// Returns every outcome of a power failure: the old file, or the new length with any subset of the unflushed sectors.
+    /// Returns every state in which a power failure can leave the file: as it was at the last flush, or at its current length with any
+    /// subset of the unflushed sectors lost.
     /// </summary>
     public IEnumerable<(FileImage File, string Loss)> AfterPowerFailure()
     {
@@ -64,7 +65,7 @@ internal sealed class FileImage(DiskFile name, byte[] bytes, byte[] flushed)
         return padded;
     }
 
-    // Not a CRC: all blocks that contain their own CRC would collide.
+    // A CRC is unsuitable as the hash here. On-disk blocks embed their own CRC, so different valid blocks would all get the same hash.
     private ulong HashOf(byte[] content)
     {
         var hash = Hash64.Bits(((ulong)content.Length << 32) | (name.Number << 8) | (byte)name.Kind);

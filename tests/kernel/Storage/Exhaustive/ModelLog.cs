@@ -4,7 +4,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>A log, given by the terms of its entries. All entries have the same body, and equal logs are the same object.</summary>
+/// <summary>
+/// An immutable model of a Raft log. All entries have the same body, so only their terms differ. Instances are interned, so logs can be
+/// compared by reference.
+/// </summary>
 internal sealed class ModelLog
 {
     /// <summary>The body of each entry. Its record fills one sector.</summary>
@@ -22,7 +25,7 @@ internal sealed class ModelLog
 
     public int Count => (int)End.Index.Value;
 
-    /// <summary>Returns the log that ends with a chain value. Throws if no such log was ever written.</summary>
+    /// <summary>Returns the log whose last entry has the given chained checksum. Throws if no such log was ever written.</summary>
     public static ModelLog Of(ulong chain) => ByChain[chain];
 
     public ModelLog Append(uint term)

@@ -3,7 +3,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>Rebuilds the log that recovery delivers. Throws if the entries do not form one history.</summary>
+/// <summary>
+/// Collects the snapshot and entries that recovery replays into a model log. Throws if an entry does not continue that log.
+/// </summary>
 internal sealed class ModelSink(bool isAlone) : IRecoverySink
 {
     public ModelLog Log { get; private set; } = ModelLog.Empty;

@@ -3,14 +3,19 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>The promises of recovery (kernel/docs/design/storage.md#fault-model), checked on one data directory at a time.</summary>
+/// <summary>
+/// Runs recovery on a disk image, and checks the result against the guarantees in kernel/docs/design/storage.md#fault-model.
+/// </summary>
 internal sealed class RecoveryOracle(bool isSingleServer)
 {
     private readonly Effects _effects = new();
 
     public long Recoveries { get; private set; }
 
-    /// <summary>Recovers a directory, and throws if a promise is broken. Returns whether the history can continue.</summary>
+    /// <summary>
+    /// Runs recovery on the given state's disk, and throws if it violates a guarantee. Returns whether the search can continue from that
+    /// state.
+    /// </summary>
     /// <param name="state">The state after a crash.</param>
     /// <param name="corruption">The fault that has happened since that crash, if any.</param>
     public bool Check(StorageState state, Corruption? corruption)
@@ -43,7 +48,8 @@ internal sealed class RecoveryOracle(bool isSingleServer)
         Assert.True(Remembers(log, target, owed.Marked), "An entry before the last batch is lost silently.");
         if (!Remembers(log, target, owed.Acknowledged))
         {
-            // The one excused loss: a corrupt record in the last batch, before any mark covers it, looks like a torn write.
+            // Silent loss of acknowledged entries is tolerated in one case only. If a record of the last batch is corrupted before a flush
+            // mark records that it was flushed, recovery cannot tell it from a torn write.
             var hitsRecord = corruption is { Name.Kind: DiskFileKind.Journal, Offset: >= SegmentHeader.RecordsAt };
             Assert.True(hitsRecord, "The last batch is lost silently, although its records were not corrupted.");
             return false;
@@ -59,14 +65,18 @@ internal sealed class RecoveryOracle(bool isSingleServer)
         return true;
     }
 
-    /// <summary>Returns whether a directory has nothing but what a first start writes before its superblock.</summary>
+    /// <summary>
+    /// Returns whether the directory looks new: it holds at most the initial tail mark file, which a server's first startup writes before
+    /// the superblock.
+    /// </summary>
     private static bool IsAsNew(DiskImage disk) => disk.Files.All(static file =>
         file.Name == TailMark.File && DataFolderReport.TailMark(file.Bytes).All(static slot => slot.Segment == 0));
 
     private static bool IsOfTornSlot(string note) => note == RecoveryText.SlotRepaired(0) || note == RecoveryText.SlotRepaired(1);
 
     /// <summary>
-    /// Returns whether the member still has the entries, or has a repair target that stops it from voting as if it never had them.
+    /// Returns whether the recovered log still contains the given entries, or else the repair target records their loss, so that the member
+    /// will not vote as if it had never acknowledged them.
     /// </summary>
     private static bool Remembers(ModelLog log, RepairTarget target, ModelLog entries)
     {

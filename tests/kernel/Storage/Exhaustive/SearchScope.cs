@@ -2,7 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>What Raft and the checkpointer ask of a member's storage. Unless noted, a step ends when the disk is idle.</summary>
+/// <summary>
+/// The storage operations from which the search builds its histories. Unless noted otherwise, a step runs until all of its disk requests
+/// have completed.
+/// </summary>
 internal enum StorageStep
 {
     AppendOne,
@@ -11,13 +14,16 @@ internal enum StorageStep
     BeginAppend,
     /// <summary>A new leader is elected with the same log as the member, and appends an entry.</summary>
     NewLeader,
-    /// <summary>A new leader has the first of the entries that the member lacks, and appends another one.</summary>
+    /// <summary>
+    /// A new leader is elected whose log extends the member's by one entry of the old leader. The member appends that entry and one of the
+    /// new term.
+    /// </summary>
     NewLeaderAhead,
     /// <summary>A new leader replaces the member's last entry.</summary>
     ReplaceOne,
     ReplaceOneByTwo,
     ReplaceTwoByOne,
-    /// <summary>Nothing is written until the tail mark is flushed.</summary>
+    /// <summary>The member stays idle long enough for the journal to write and flush the tail mark.</summary>
     Idle,
     Snapshot,
     SnapshotBeforeLast,
@@ -27,13 +33,13 @@ internal enum StorageStep
     InstallOtherHistory,
 }
 
-/// <summary>The data directory with which a history begins.</summary>
+/// <summary>The state of the data directory at the beginning of the search.</summary>
 internal enum StorageOrigin
 {
-    /// <summary>A member has completed its first start.</summary>
+    /// <summary>The member has initialized the directory by starting once.</summary>
     Started,
     Empty,
-    /// <summary>An import tool has written the superblock, with a start count of zero.</summary>
+    /// <summary>An import tool has written the superblock, but no server has started on the directory yet.</summary>
     Imported,
 }
 
@@ -47,7 +53,7 @@ internal sealed record SearchScope(int Depth, int Crashes)
     /// <summary>The steps with which every history begins.</summary>
     public StorageStep[] Prefix { get; init; } = [];
 
-    /// <summary>Whether a <see cref="Corruption"/> also happens, after any one of the crashes.</summary>
+    /// <summary>Whether the search also injects one <see cref="Corruption"/> per history, after any one of the crashes.</summary>
     public bool Corrupts { get; init; } = true;
 
     public StorageOrigin Origin { get; init; }

@@ -31,7 +31,7 @@ internal sealed class StorageProcess
     private Instant _now = Instant.Origin;
     private bool _mayWriteJournal;
 
-    /// <summary>Starts on a directory that recovery accepts.</summary>
+    /// <summary>Simulates a server startup on the given state's disk, which must be recoverable.</summary>
     public StorageProcess(StorageState state, SearchScope scope, Effects effects)
     {
         (_disk, _cluster, _owed, _events) = state.After("start", state.Disk);
@@ -49,22 +49,28 @@ internal sealed class StorageProcess
         var wasWritingSuperblock = state.Disk.Files.Any(static file => file is { Name.Kind: DiskFileKind.Superblock, IsFlushed: false });
         if (_superblock.State.Starts == 0)
             WriteSuperblock(scope.FirstSuperblock);
-        else if (_owed.WasCorrupted || wasWritingSuperblock)   // otherwise skip the write, so that the search can merge equal states
+        // Rewrite the superblock only in these cases. Skipping the write otherwise keeps more states equal, which shrinks the search.
+        else if (_owed.WasCorrupted || wasWritingSuperblock)
             WriteSuperblock(_superblock.State);
         _owed = _owed with { HasStarted = true };
         _mayWriteJournal = true;
         Settle();
-        Acknowledge(_log.CommonPrefix(_cluster.Leader));   // in the answer to the next heartbeat
+        // A real member would acknowledge these entries in its reply to the next heartbeat.
+        Acknowledge(_log.CommonPrefix(_cluster.Leader));
         EndRepair(hasLeaderConfirmed: false);
     }
 
-    /// <summary>The states in which the process can die during its last step, or during its start if it has taken none.</summary>
+    /// <summary>
+    /// Every state in which a crash could have left the disk during the most recent step, or during startup if no step has run yet.
+    /// </summary>
     /// <remarks>Requests for one file are performed in order. Between files there is no order.</remarks>
     public IEnumerable<StorageState> CrashPoints => _moments.SelectMany(static moment => moment.InFlight
         .GroupBy(static it => it.Request.Kind == EffectKind.DiskSetAside ? default : it.Request.Place.File)
         .Aggregate((IEnumerable<StorageState>)[moment.State], static (states, file) => states.SelectMany(it => AfterEach(it, file))));
 
-    /// <summary>Takes a step. Returns false if it is impossible now, or would only repeat another one.</summary>
+    /// <summary>
+    /// Runs the given step. Returns false if the step is impossible in the current state, or equivalent to a different step.
+    /// </summary>
     public bool TryTake(StorageStep step)
     {
         _moments.Clear();
@@ -99,7 +105,10 @@ internal sealed class StorageProcess
 
     private bool LacksTwoEntries => _cluster.Leader.StartsWith(_log) && _cluster.Leader.Count >= _log.Count + 2;
 
-    /// <summary>Elects a leader whose log is the first <paramref name="count"/> entries of a log, plus one entry of its own term.</summary>
+    /// <summary>
+    /// Elects a leader that has the first <paramref name="count"/> entries of <paramref name="log"/>, plus one entry of its own term.
+    /// Returns false if that leader would lack a committed entry.
+    /// </summary>
     private bool TryElect(ModelLog log, int count)
     {
         if (count < 0 || !log.Take(count).StartsWith(_cluster.Committed))

@@ -4,8 +4,9 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// Runs every history of a scope. It crashes at each disk request, by a kill and by each outcome of a power failure, and then corrupts each
-/// sector, page and file. <see cref="RecoveryOracle"/> checks every resulting directory, and the history continues from there.
+/// A model checker that runs every sequence of storage operations within the given bounds. At each disk request it simulates a process kill
+/// and every outcome of a power failure, and then corrupts each sector, page and file in turn. <see cref="RecoveryOracle"/> checks every
+/// resulting directory, and the search continues from there.
 /// </summary>
 internal sealed class StorageSearch(SearchScope scope)
 {
@@ -13,14 +14,17 @@ internal sealed class StorageSearch(SearchScope scope)
     private readonly Effects _effects = new();
     private readonly Dictionary<(ulong Disk, Obligations, ClusterModel, int Crashes), int> _depthSearched = [];
 
-    /// <summary>Throws at the first broken promise, with its history. Returns the number of recoveries that were checked.</summary>
+    /// <summary>
+    /// Runs the search and returns the number of recoveries checked. Throws at the first violated guarantee, listing the events that led to
+    /// it.
+    /// </summary>
     public long Run()
     {
         Explore(FirstState(), scope.Prefix, scope.Depth, scope.Crashes);
         return _oracle.Recoveries;
     }
 
-    // The components cannot be copied, so each history is replayed from the last start.
+    // The real storage components cannot be cloned for backtracking, so each branch replays its steps from the last server startup.
     private void Explore(StorageState start, StorageStep[] steps, int depth, int crashes)
     {
         var process = new StorageProcess(start, scope, _effects);

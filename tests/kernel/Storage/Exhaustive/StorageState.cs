@@ -21,14 +21,17 @@ internal readonly record struct Obligations(ModelLog Acknowledged, ModelLog Mark
     /// <summary>Whether a file was corrupted at any time.</summary>
     public bool WasCorrupted { get; init; }
 
-    /// <summary>Whether a file was corrupted, and the member has neither started cleanly nor finished a repair since.</summary>
+    /// <summary>
+    /// Whether recovery is allowed to report corruption: a file was corrupted, and the member has neither started cleanly nor finished a
+    /// repair since.
+    /// </summary>
     public bool MayReport { get; init; }
 
     /// <summary>Whether the newest segment or the whole tail mark was lost, which hides where the log ended.</summary>
     public bool MayNotKnowEnd { get; init; }
 }
 
-/// <summary>A point in a history, without the process's in-memory state. The events that led to it are listed newest first.</summary>
+/// <summary>A state of the search: everything that survives a crash of the member, and the events that led here, newest first.</summary>
 internal sealed record StorageState(DiskImage Disk, ClusterModel Cluster, Obligations Owed, ImmutableStack<object> Events)
 {
     public StorageState After(object happening, DiskImage disk) => this with { Disk = disk, Events = Events.Push(happening) };

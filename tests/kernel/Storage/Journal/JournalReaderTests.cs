@@ -6,10 +6,15 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>Reading entries from a journal that keeps growing (kernel/docs/design/snapshots.md#catching-up).</summary>
+/// <summary>
+/// Tests reading old entries from the journal while it is being written, as a leader does for a lagging follower
+/// (kernel/docs/design/snapshots.md#catching-up).
+/// </summary>
 public class JournalReaderTests
 {
-    /// <summary>Reads as a leader does for a follower, which continues after the last accepted entry.</summary>
+    /// <summary>
+    /// Simulates a follower that catches up from the leader's journal. Each read starts after the last entry that the follower accepted.
+    /// </summary>
     private sealed class Follower
     {
         private readonly StorageHarness _folder;
@@ -337,7 +342,8 @@ public class JournalReaderTests
                             folder.Settle();
                             var oldest = Oldest();
                             if (oldest.Value > 1)
-                                return;   // a start needs a snapshot of the deleted entries
+                                // Skip the restart. Old segments were deleted, so recovery would need a snapshot, and this test takes none.
+                                return;
                             folder = folder.Restarted();
                             Hire();
                             break;

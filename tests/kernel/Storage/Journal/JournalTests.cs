@@ -10,7 +10,8 @@ public class JournalTests
     {
         var folder = StorageHarness.Founded().Append(1, "a").Submit();
         Assert.Equal(LogIndex.Zero, folder.Journal.FlushedIndex);
-        for (var request = 0; request < 5; request++)   // header, tail mark and record, all but the last flush
+        // Write and flush the segment header and the tail mark, then write the record. Only the record's flush remains.
+        for (var request = 0; request < 5; request++)
             folder.PerformOne().Submit();
         Assert.Equal(LogIndex.Zero, folder.Journal.FlushedIndex);
         Assert.True(folder.Journal.PendingBytes > 0);
@@ -26,7 +27,7 @@ public class JournalTests
         var folder = StorageHarness.Founded().FlushEach(1, "first").Append(1, "second").Submit();
         for (var i = 0; i < 100; i++)
             folder.Append(1, "entry" + i).Submit();
-        folder.PerformOne().PerformOne();   // record, flush
+        folder.PerformOne().PerformOne();   // completes the write and the flush of "second"
         Assert.Equal(0, folder.Disk.Waiting);
         folder.Submit();
         Assert.Equal(2, folder.Disk.Waiting);
@@ -139,7 +140,7 @@ public class JournalTests
         var folder = StorageHarness.Founded().Append(1, "a").Settle();
         folder.Rest();
         folder.Append(1, "b").Submit();
-        Assert.Equal(2, folder.Disk.Waiting);   // the records and their flush
+        Assert.Equal(2, folder.Disk.Waiting);   // one record write and one flush, but no flush mark
     }
 
     [Fact]
@@ -163,7 +164,8 @@ public class JournalTests
         folder.Submit();
         Assert.Equal(2, folder.Disk.Waiting);
         folder.Append(1, "b").Submit();
-        Assert.Equal(5, folder.Disk.Waiting);   // with a mark that is written with the batch
+        // The tail mark's write and flush, plus three requests for the batch: its records, a flush mark and a flush.
+        Assert.Equal(5, folder.Disk.Waiting);
     }
 
     [Fact]

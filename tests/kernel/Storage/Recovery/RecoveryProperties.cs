@@ -5,11 +5,14 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// The journal truncated at any place, and with any corrupt sector. Recovery must never return wrong data.
+/// Property tests that truncate the journal file at any offset or corrupt any sector, and check that recovery never returns wrong data.
 /// </summary>
 public class RecoveryProperties
 {
-    /// <summary>A flushed batch: the lengths of its entries, and whether the journal was idle afterwards.</summary>
+    /// <summary>
+    /// Describes a batch for the test to write and flush: the body lengths of its entries, and whether the journal then idles long enough
+    /// to write its tail mark.
+    /// </summary>
     private readonly record struct Batch(int[] Lengths, bool IsIdleAfter);
 
     private static readonly Gen<Batch> GenBatch =
@@ -53,7 +56,8 @@ public class RecoveryProperties
             var next = new StorageHarness(folder.Disk.Copy());
             next.Disk[DiskFileKind.Journal, 1] = whole[..cut];
             var survivors = ends.Count(end => end <= cut);
-            // The mark covers five entries. The last three were flushed too, but nothing left on the disk proves it.
+            // The tail mark proves that the first five entries were flushed, so losing any of them must fail recovery. Nothing on disk
+            // proves that for the last three, so their loss looks like a torn write.
             if (survivors < 5)
             {
                 Assert.Equal(RecoveryResult.Refused, next.Recover());
@@ -124,7 +128,7 @@ public class RecoveryProperties
                         Assert.Equal(before, next.Disk.Contents());
                         continue;
                     }
-                    // Only entries that no mark covers may be lost: at most the last batch.
+                    // Recovery succeeded, so it may have dropped only entries after the last flush mark, which is at most the last batch.
                     var start = next.Sink.Snapshot.Count == 0 ? 0 : snapshot;
                     Assert.Equal(bodies.Skip(start).Take(next.Bodies.Length), next.Bodies);
                     var recovered = (ulong)(start + next.Bodies.Length);
@@ -137,7 +141,9 @@ public class RecoveryProperties
         }, iter: 20);
     }
 
-    /// <summary>A member with several batches, snapshots and starts, and all entries that it has ever flushed.</summary>
+    /// <summary>
+    /// The result of a generated workload: the member's storage, and every entry that it flushed, against which recovery is checked.
+    /// </summary>
     private sealed record MemberHistory(StorageHarness Folder, List<string> Bodies, List<LogPosition> Log, int Snapshot, int LastBatch)
     {
         public LogPosition PositionOf(int entries) => entries == 0 ? LogPosition.Start : Log[entries - 1];
@@ -269,11 +275,12 @@ public class RecoveryProperties
             var next = new StorageHarness(folder.Disk.Copy());
             next.Disk[DiskFileKind.Journal, 1][at] ^= 0x10;
             if (next.Recover() == RecoveryResult.Recovered)
-                Assert.Equal(bodies, next.Bodies);   // padding, or a header of which there is a copy
+                // Recovery may succeed only if the flipped bit was harmless, for example in padding or in one of the two header copies.
+                Assert.Equal(bodies, next.Bodies);
         }
     }
 
-    // Every offset within the records, but only a sample of the preamble, which contains no entries.
+    // Returns the file offsets to test: every byte of the records, but only a sample of the segment's preamble, which holds no entries.
     private static IEnumerable<int> Cuts(int end)
     {
         for (var cut = 0; cut < end; cut += cut < SegmentHeader.RecordsAt - 128 ? 64 : 1)

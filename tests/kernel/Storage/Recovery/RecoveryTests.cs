@@ -6,7 +6,7 @@ namespace Quorate.Tests.Storage;
 
 public class RecoveryTests
 {
-    private const int OneRecord = 72;   // with a body of one to eight bytes
+    private const int OneRecord = 72;   // the size on disk of a record whose body has one to eight bytes
 
     [Fact]
     public void An_empty_data_directory_is_recovered_as_empty_every_time()
@@ -126,7 +126,8 @@ public class RecoveryTests
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("journal segment 1 was written by another member", next.Recovery.Refusal);
-        // The failed start has already paired dataDir with dataLogDir, so the remedy must leave the journal's id file in place.
+        // By now the failed startup has written an id file that pairs dataLogDir with dataDir. That file must stay, so the error tells the
+        // operator to move only the journal files.
         Assert.Contains("move only journal-* and tailmark out of dataLogDir", next.Recovery.Refusal);
     }
 
@@ -200,7 +201,7 @@ public class RecoveryTests
     public void A_torn_tail_mark_falls_back_to_the_previous_mark()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest().Append(1, "b").Rest();
-        folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);   // the fifth mark is in the second slot
+        folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);   // Corrupt the second slot, which holds the newest tail mark.
         Assert.Equal(["a", "b"], folder.Restarted().Bodies);
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + JournalRecord.HeaderBytes] ^= 1;
         Assert.Equal(RecoveryResult.Refused, new StorageHarness(folder.Disk).Recover());
@@ -287,7 +288,8 @@ public class RecoveryTests
         ours.Settle();
         ours.Superblock.Write(ours.Superblock.State.WithSnapshot(pointer, 1) with { FirstSegment = 2 }, ours.Effects);
         ours.Settle();
-        ours.Disk.Flip(DiskFileKind.Journal, 1, 0);   // corruption in irrelevant data has no effect
+        // Segment 1 predates the installed snapshot, so corrupting it must not affect recovery.
+        ours.Disk.Flip(DiskFileKind.Journal, 1, 0);
         var next = ours.Restarted();
         Assert.Empty(next.Bodies);
         Assert.False(next.Disk.Has(DiskFileKind.Journal, 1));
@@ -328,8 +330,8 @@ public class RecoveryTests
     [Fact]
     public void A_record_forged_inside_an_entry_body_is_not_accepted()
     {
-        // With a forged record, a client could make an incomplete write look like corruption. This requires the disk id, which clients do
-        // not know.
+        // A client could embed a fake journal record in znode data, to make a torn write look like corruption. Record checksums are
+        // therefore salted with the disk id, which clients do not know.
         var forged = new byte[JournalRecord.HeaderBytes];
         JournalRecord.Write(forged, new(new(9), new(1), default, default, 1, 0, 0, default), []);
         JournalRecord.Seal(forged, 1, new(8), JournalRecord.SaltOf(0));
@@ -419,7 +421,10 @@ public class RecoveryTests
         Assert.Null(next.Recovery.Corruption);
     }
 
-    /// <summary>A server searches these records for the newest membership, so a truncated entry could give it the wrong one.</summary>
+    /// <summary>
+    /// The server searches the records that survive corruption for the newest membership. An entry that Raft had truncated could give it
+    /// the wrong membership.
+    /// </summary>
     [Fact]
     public void The_records_reported_after_a_corrupt_one_do_not_include_truncated_entries()
     {

@@ -4,12 +4,12 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// A member of an ensemble with a corrupt journal or snapshot: the data that it keeps, and the repair target that it records
-/// (kernel/docs/design.md#corrupt-members).
+/// Tests the recovery of a cluster member whose journal or snapshot is corrupt: which data it keeps, and which repair target (the last
+/// entry that it may have acknowledged) it records. See kernel/docs/design.md#corrupt-members.
 /// </summary>
 public class RepairTargetTests
 {
-    private const int OneRecord = 72;   // with a body of one to eight bytes
+    private const int OneRecord = 72;   // the size on disk of a record whose body has one to eight bytes
 
     private static StorageHarness Founded(long segmentBytes = 1 << 20) => StorageHarness.Founded(segmentBytes, isAlone: false);
 
@@ -23,7 +23,7 @@ public class RepairTargetTests
 
     private static RepairTarget Of(StorageHarness folder) => folder.Superblock.State.RepairTarget;
 
-    /// <summary>Creates entries a to j with a flush each. The journal is idle, so the tail mark covers the last one.</summary>
+    /// <summary>Writes and flushes the entries "a" to "j" one at a time, then idles until the tail mark records "j" as flushed.</summary>
     internal static StorageHarness TenEntries(long segmentBytes = 1 << 20)
     {
         var folder = Founded(segmentBytes);
@@ -36,7 +36,8 @@ public class RepairTargetTests
     {
         var bytes = folder.Disk[DiskFileKind.Journal, segment];
         bytes[SegmentHeader.RecordsAt + (entry - 1) * OneRecord + JournalRecord.HeaderBytes] ^= 1;
-        folder.Disk[DiskFileKind.Journal, segment] = bytes;   // already flushed, so a crash does not revert it
+        // The setter also updates the durable copy, so that a simulated crash does not undo the corruption.
+        folder.Disk[DiskFileKind.Journal, segment] = bytes;
     }
 
     [Fact]
@@ -62,7 +63,8 @@ public class RepairTargetTests
         Assert.Equal(RepairTarget.Unknown, Of(next));
         Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("it does not vote", StringComparison.Ordinal));
         next = Started(next, RecoveryResult.Recovered);
-        // Only a leader can end this repair, whatever entries the member receives.
+        // Appending entries cannot reach an unknown repair target. The repair ends only when a leader confirms that the member has caught
+        // up.
         next.FlushEach(4, "j", "k").Rest();
         Assert.Equal(RepairTarget.Unknown, Of(Started(next, RecoveryResult.Recovered)));
     }
@@ -108,13 +110,17 @@ public class RepairTargetTests
     {
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record
-        Rot(folder, 3);                                                                        // its header proves that entry 2 existed
+        // Corrupt only the body of record 3. Its intact header proves that entry 2 was flushed.
+        Rot(folder, 3);
         var next = Started(folder, RecoveryResult.Corrupt);
         Assert.Equal(["a"], next.Bodies);
         Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
     }
 
-    /// <summary>The first start lowers the tail mark, so the second start finds the same corruption with less evidence.</summary>
+    /// <summary>
+    /// The first restart moves the tail mark back to the intact prefix. The second restart finds the same corruption with less evidence of
+    /// what was flushed, and must not lower the repair target.
+    /// </summary>
     [Fact]
     public void A_restart_before_the_repair_keeps_the_target()
     {
@@ -134,7 +140,8 @@ public class RepairTargetTests
         next.Append(5, "b").Settle().Append(5, "c").Settle().Append(5, "d").Settle();
         var segment = next.Disk[DiskFileKind.Journal, 2];
         segment[SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;                              // destroys the record of c
-        segment[SegmentHeader.RecordsAt + 2 * OneRecord + JournalRecord.HeaderBytes] ^= 1;   // d's header reveals only c's index
+        // Corrupt only the body of d. Its header still shows that c's index was flushed, but not c's term.
+        segment[SegmentHeader.RecordsAt + 2 * OneRecord + JournalRecord.HeaderBytes] ^= 1;
         Assert.Equal(RepairTarget.Until(next.Last), Of(Started(next, RecoveryResult.Corrupt)));
     }
 
@@ -331,7 +338,8 @@ public class RepairTargetTests
                 folder.Settle();
         }
         folder.Rest();
-        // The writer treated flushed entries as committed, and never had more than three unflushed batches.
+        // The test committed each entry as soon as it was flushed, and had at most three unflushed batches of up to seven entries. That
+        // bounds the uncommitted entries that recovery must buffer.
         var next = Started(folder, RecoveryResult.Recovered);
         Assert.InRange(next.Sink.TailMax, 1UL, 3 * 7UL);
         Assert.Equal(next.Sink.Commit, next.Recovery.Folder!.Commit);

@@ -4,7 +4,10 @@ using static Quorate.Tests.Storage.RepairTargetTests;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>A member never deletes the last copy of its data (kernel/docs/design/storage.md#files-set-aside).</summary>
+/// <summary>
+/// Tests that a corrupt member copies its files to the set-aside directory before a repair, so that it never deletes the last copy of its
+/// data (kernel/docs/design/storage.md#files-set-aside).
+/// </summary>
 public class SetAsideTests
 {
     /// <summary>Returns a data directory with a snapshot of ten entries, followed by two more entries in the journal.</summary>
@@ -22,7 +25,7 @@ public class SetAsideTests
         return folder;
     }
 
-    /// <summary>Returns the set-aside files as a separate data directory.</summary>
+    /// <summary>Returns a new disk that holds the pre-repair copies from the set-aside directory under their original names.</summary>
     private static CrashingDisk SetAsideOf(CrashingDisk disk)
     {
         var folder = new CrashingDisk();
@@ -32,7 +35,10 @@ public class SetAsideTests
         return folder;
     }
 
-    /// <summary>Returns whether the member deletes the files that are set aside, if its log is flushed up to an index.</summary>
+    /// <summary>
+    /// Tells the member that its log is flushed up to the given index, and returns whether it then deletes its pre-repair (set-aside)
+    /// copies.
+    /// </summary>
     private static bool Deletes(StorageHarness member, ulong flushed)
     {
         member.Others = (ticket, outcome, _) => member.Recovery.SetAside.Completed(ticket, outcome, member.Effects);

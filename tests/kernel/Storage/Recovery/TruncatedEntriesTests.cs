@@ -74,7 +74,10 @@ public class TruncatedEntriesTests
         where sector.Item.AsSpan().ContainsAnyExcept((byte)0)
         select (file.Number, sector.Index);
 
-    /// <summary>Asserts that the member would vote for no candidate whose log is older than an entry.</summary>
+    /// <summary>
+    /// Restarts the member and asserts that its log or its repair target reaches the given entry, so that it would not vote for a candidate
+    /// with an older log.
+    /// </summary>
     private static void AssertRemembers(CrashingDisk disk, LogPosition entry)
     {
         var next = new StorageHarness(disk) { IsAlone = false }.Restarted();

@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>The transfer of a complete snapshot from one member to another, with lost, repeated and corrupt parts.</summary>
+/// <summary>Tests the transfer of a snapshot from one member to another when messages are lost, duplicated or corrupted.</summary>
 public class SnapshotStreamTests
 {
     private static readonly string[] Records = [.. Enumerable.Range(0, 900).Select(i => $"record {i} {new string('x', i % 700)}")];
@@ -29,7 +29,8 @@ public class SnapshotStreamTests
                 Assert.NotEqual(SnapshotSourceResult.NotMine, _how);
                 _portion = _how == SnapshotSourceResult.Ready ? bytes[..Source.Length] : null;
             };
-            // The receiver has its own snapshot, so the numbers differ.
+            // Give the receiver a snapshot of its own, so that it stores the received one under a different file number than the sender
+            // does.
             To = StorageHarness.Founded().Append(1, "z").Rest();
             To.TakeSnapshot(1, "z");
             Receiver = new(1 << 20, ChunkBytesMax, To.Tickets);
@@ -67,7 +68,9 @@ public class SnapshotStreamTests
             return result;
         }
 
-        /// <summary>Sends the rest without errors, from the start of the missing chunk.</summary>
+        /// <summary>
+        /// Sends the rest of the snapshot without injecting faults, starting at the first chunk that the receiver has not completed.
+        /// </summary>
         public void Finish(int length)
         {
             var next = Receiver.Bytes;
@@ -278,7 +281,8 @@ public class SnapshotStreamTests
         for (var next = 0L; next < transfer.Source.Bytes; next = transfer.Source.End)
         {
             Assert.Equal(SnapshotSourceResult.Ready, transfer.Read(next, 1000, out _));
-            Assert.Equal(SnapshotSourceResult.Ready, transfer.Read(next, 1000, out var again));   // the first one was lost
+            // Read the same piece again, as the sender does when a message is lost.
+            Assert.Equal(SnapshotSourceResult.Ready, transfer.Read(next, 1000, out var again));
             sent.Add((transfer.Source.Offset, again!));
         }
         for (var i = 0; i < sent.Count; i++)
@@ -376,7 +380,7 @@ public class SnapshotStreamTests
         {
             var transfer = new Transfer([.. lengths.Select((length, i) => new string((char)('a' + i % 26), length))]);
             transfer.Begin();
-            var next = 0L;   // the sender's view
+            var next = 0L;   // the offset that the sender will send next
             foreach (var (operation, length, at) in operations)
             {
                 if (transfer.Receiver.Progress != SnapshotProgress.Writing)
@@ -409,7 +413,7 @@ public class SnapshotStreamTests
             }
             if (transfer.Receiver.Progress == SnapshotProgress.Abandoned)
                 transfer.Begin();
-            // The reply to an unexpected part contains the position at which to continue.
+            // The receiver must ignore a piece at an unexpected offset. Finish then resumes from the offset that the receiver reports.
             if (transfer.Receiver.Progress == SnapshotProgress.Writing)
                 Assert.Equal(SnapshotReceiveResult.NotNext, transfer.Take(-1, []));
             transfer.Finish(last);

@@ -170,7 +170,7 @@ public class SnapshotTests
         Assert.Equal(Enumerable.Range(21, 21).Select(i => "entry" + i), next.Bodies);
         Assert.Equal(1UL, next.Superblock.State.Snapshot.Number);
         Assert.Contains("snapshot 2, offset 0", Assert.Single(next.Recovery.Folder!.Notes));
-        // The next snapshot has a new number.
+        // The corrupt snapshot's file number, 2, is not reused.
         Assert.Equal(3UL, next.TakeSnapshot(2, "state at 41").Number);
         Assert.Equal(["header state", "state at 41", "trailer sum"], next.Restarted().Sink.Snapshot);
     }

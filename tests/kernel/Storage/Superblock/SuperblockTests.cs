@@ -39,7 +39,7 @@ public class SuperblockTests
             Assert.Equal(new(5), next.Superblock.State.Term);
             Assert.Equal(new(3), next.Superblock.State.VotedFor);
             Assert.Equal(pointer, next.Superblock.State.Snapshot);
-            // The corrupt slot was restored, so now the other may be corrupted.
+            // Recovery must have repaired the corrupt slot from the intact one. So corrupting the other slot next must be harmless too.
             var file = folder.Disk[DiskFileKind.Superblock];
             Assert.Equal(SuperblockImage.Bytes(file, 0), SuperblockImage.Bytes(file, 1));
             folder.Disk.Flip(DiskFileKind.Superblock, 0, (slot ^ 1) * SuperblockImage.SlotBytes / CrashingDisk.SectorBytes);

@@ -4,7 +4,10 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>A system that uses ZooKeeper, as processes on this machine. One of its nodes leads.</summary>
+/// <summary>
+/// The base class of test harnesses that run a real ZooKeeper application, such as Kafka, as local processes. The application elects one of
+/// its nodes as its leader.
+/// </summary>
 /// <param name="nodes">The number of nodes that can lead. They are numbered from 0.</param>
 internal abstract class Application(int nodes) : IAsyncDisposable
 {
@@ -28,7 +31,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
     /// <summary>The znode that the nodes use for leader election.</summary>
     public abstract string LeaderPath { get; }
 
-    /// <summary>Whether the nodes continue their sessions after a lost connection.</summary>
+    /// <summary>Whether the application resumes its ZooKeeper sessions after a lost connection, rather than opening new ones.</summary>
     public virtual bool KeepsSessions => true;
 
     protected static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -40,13 +43,13 @@ internal abstract class Application(int nodes) : IAsyncDisposable
     /// <summary>The nodes that were started and not killed.</summary>
     protected IEnumerable<int> Started => Enumerable.Range(0, nodes).Where(node => _processes.ContainsKey(NameOf(node)));
 
-    /// <summary>Starts all processes, and gives them work.</summary>
+    /// <summary>Starts all processes of the application, and its workload.</summary>
     public abstract Task Start();
 
-    /// <summary>Waits until all nodes are healthy, and have done further work.</summary>
+    /// <summary>Waits until all nodes are healthy and the workload has made further progress.</summary>
     public abstract Task Work();
 
-    /// <summary>Checks that nothing that was acknowledged is lost. Returns a summary.</summary>
+    /// <summary>Asserts that the application has lost no acknowledged work, and returns a one-line summary for the test output.</summary>
     public abstract Task<string> Verify();
 
     /// <summary>Kills the leader, runs a callback, waits for a new leader, and restarts the old one.</summary>
@@ -60,7 +63,10 @@ internal abstract class Application(int nodes) : IAsyncDisposable
         Launch(former.Value);
     }
 
-    /// <summary>Waits until a condition is true. A node that is not healthy may fail in any way, so errors count as false.</summary>
+    /// <summary>
+    /// Polls until the given condition is true. Exceptions count as false, because querying a node that is starting or failing over can
+    /// throw almost anything.
+    /// </summary>
     public static async Task Until(string what, Func<Task<bool>> condition)
     {
         Exception? last = null;
@@ -85,7 +91,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
             await Kill(node);
         foreach (var name in _processes.Keys)
             await Kill(name);
-        // The output appears only if the test fails.
+        // Copy the end of each process's log to the test output, which is shown if the test fails.
         foreach (var log in Directory.GetFiles(Folder.Path, "*.log"))
             TestContext.Current.TestOutputHelper?.WriteLine(
                 $"{GetType().Name}, {Path.GetFileName(log)}:\n{string.Join('\n', File.ReadLines(log).TakeLast(LogLinesShown))}");
@@ -94,7 +100,10 @@ internal abstract class Application(int nodes) : IAsyncDisposable
 
     protected static Task Until(string what, Func<bool> condition) => Until(what, () => Task.FromResult(condition()));
 
-    /// <summary>Starts a node with its existing data, by <see cref="Run"/> under <see cref="NameOf"/>.</summary>
+    /// <summary>
+    /// Starts or restarts the given node, keeping its data. Implementations must call <see cref="Run"/> with the name from
+    /// <see cref="NameOf"/>, so that the process can be killed later.
+    /// </summary>
     protected abstract void Launch(int node);
 
     /// <summary>Asks the application which node leads; null if none does.</summary>
@@ -133,7 +142,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
         _processes[name] = Process.Start(start)!;
     }
 
-    /// <summary>Returns the command that starts a JVM with the compiled programs and some jars.</summary>
+    /// <summary>Returns a <c>java</c> command line whose class path holds the compiled test programs and the given jars.</summary>
     protected string[] Java(string jars, params string[] arguments) =>
         [Tools.Java!, .. JavaOptions, $"-Djava.io.tmpdir={Folder.Path}", "-cp", $"{Folder["classes"]}:{jars}", .. arguments];
 
@@ -146,7 +155,7 @@ internal abstract class Application(int nodes) : IAsyncDisposable
         Assert.True(exit == 0, output);
     }
 
-    /// <summary>Returns the rest of each line that a process has printed with a prefix.</summary>
+    /// <summary>Returns the lines in the named process's log that start with the given prefix, without that prefix.</summary>
     protected string[] Printed(string name, string prefix) =>
     [
         .. from line in File.ReadLines(Folder[$"{name}.log"])
@@ -154,7 +163,10 @@ internal abstract class Application(int nodes) : IAsyncDisposable
            select line[prefix.Length..],
     ];
 
-    /// <summary>Returns the answer to a GET, or to a POST if there is a body. Fails for any status but success.</summary>
+    /// <summary>
+    /// Sends an HTTP GET to the given local port, or a POST if there is a body, and returns the response text. Throws on an unsuccessful
+    /// status.
+    /// </summary>
     protected static async Task<string> Ask(int port, string path, HttpContent? body = null)
     {
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, $"http://127.0.0.1:{port}/{path}");

@@ -1,13 +1,15 @@
 namespace Quorate.Tests.EndToEnd.Applications;
 
 /// <summary>
-/// Migrates real ZooKeeper applications to Quorate and back. The full sequence of steps (a course) takes minutes, so only
-/// <c>bench/applications/run</c> starts it.
+/// Tests that migrate real ZooKeeper applications to Quorate, kill leaders, and migrate back. The full sequence takes minutes per
+/// application, so those tests are explicit and only <c>bench/applications/run</c> starts them.
 /// </summary>
 [Slow]
 public sealed class ApplicationTests
 {
-    /// <summary>Nothing here waits for a session to end, so the sessions are long enough for the slowest machine.</summary>
+    /// <summary>
+    /// This test never waits for a session to expire, so it can use a session timeout long enough for the slowest machine.
+    /// </summary>
     [Fact(Timeout = 900_000)]
     public async Task A_Kafka_broker_and_a_Solr_node_keep_sessions_and_records_through_an_import_and_the_loss_of_the_leader()
     {

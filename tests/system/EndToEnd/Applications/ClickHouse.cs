@@ -1,9 +1,12 @@
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>Two ClickHouse servers with a ReplicatedMergeTree. The replica that assigns merges leads.</summary>
+/// <summary>
+/// Runs two ClickHouse servers with a ReplicatedMergeTree table. The application's leader is the replica that assigns merges.
+/// </summary>
 internal sealed class ClickHouse(string hosts) : Store(nodes: 2)
 {
-    // For each node: HTTP, the other replica, and the native protocol, without which a replica never becomes active.
+    // Each node needs three ports: HTTP, inter-replica traffic, and the native protocol. A replica never becomes active without the native
+    // port.
     private readonly int _firstPort = ServerProcess.FreePorts(6);
 
     public override string LeaderPath => "/clickhouse/numbers/leader_election";

@@ -6,8 +6,13 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>An ensemble of three that is ZooKeeper or Quorate, its applications, and the steps that they go through.</summary>
-/// <remarks>The applications work all the time. A step ends when all their nodes are healthy, and have done further work.</remarks>
+/// <summary>
+/// A test harness that runs applications on a three-member cluster, and provides the test steps: migrating between ZooKeeper and Quorate,
+/// and killing leaders.
+/// </summary>
+/// <remarks>
+/// The applications' workloads run throughout. Each step waits until all application nodes are healthy and have made further progress.
+/// </remarks>
 internal sealed partial class Course : IAsyncDisposable
 {
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
@@ -16,13 +21,14 @@ internal sealed partial class Course : IAsyncDisposable
     private Application[] _applications = [];
 
     /// <param name="sessionTimeout">The timeout of all sessions, whatever the applications ask for.</param>
-    /// <param name="cancel">Ends the course.</param>
+    /// <param name="cancel">Cancels all steps.</param>
     public Course(TimeSpan sessionTimeout, CancellationToken cancel)
     {
         Tools.NeedZooKeeper39();
         var timeout = sessionTimeout.TotalMilliseconds.ToString(CultureInfo.InvariantCulture);
         _cancel = cancel;
-        // With reconfigEnabled, ZooKeeper would move the server lines out of the zoo.cfg.
+        // Disable reconfig. Otherwise ZooKeeper would move the server.N lines from zoo.cfg, which Quorate later starts from, to a dynamic
+        // configuration file.
         _trio = Trio.Of(
             static settings => new Member(settings), ("initLimit", "120"), ("syncLimit", "60"), ("reconfigEnabled", "false"),
             ("minSessionTimeout", timeout), ("maxSessionTimeout", timeout));
@@ -40,7 +46,7 @@ internal sealed partial class Course : IAsyncDisposable
         await Work("started on ZooKeeper");
     }
 
-    /// <summary>Stops ZooKeeper, imports its newest member, and starts Quorate.</summary>
+    /// <summary>Migrates to Quorate: stops ZooKeeper, imports the data of its most up-to-date server, and starts Quorate.</summary>
     public Task Import() => KeepingSessions("moved to Quorate", async () =>
     {
         await Task.WhenAll(_trio.Members.Select(member => member.Terminate(_cancel)));
@@ -68,10 +74,11 @@ internal sealed partial class Course : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops Quorate, exports its leader, and starts ZooKeeper.</summary>
+    /// <summary>Migrates back to ZooKeeper: stops Quorate, exports the leader's data, and starts ZooKeeper on it.</summary>
     public async Task Export()
     {
-        // Without its followers the leader commits nothing more, so its folder has every acknowledged write.
+        // Kill the followers first, so that they cannot elect a new leader and commit more writes. The leader's data directory then holds
+        // every acknowledged write.
         var leader = await _trio.Leader(_cancel);
         await Task.WhenAll(_trio.Others(leader).Select(static follower => follower.Kill()));
         await leader.Terminate(_cancel);
@@ -168,7 +175,7 @@ internal sealed partial class Course : IAsyncDisposable
     [GeneratedRegex("(?<=sid=)0x[0-9a-f]+")]
     private static partial Regex SessionId();
 
-    /// <summary>A member that starts as either server, from the same zoo.cfg.</summary>
+    /// <summary>A cluster member that can be started as either ZooKeeper or Quorate, from the same zoo.cfg.</summary>
     private sealed class Member(IReadOnlyDictionary<string, string> settings) : ServerProcess(settings)
     {
         public bool IsQuorate { get; set; }

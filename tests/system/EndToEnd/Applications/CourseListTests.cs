@@ -1,6 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>bench/applications/run selects tests by method name, and would pass silently if a name matched nothing.</summary>
+/// <summary>
+/// Checks that the application names in bench/applications/run match the test methods. The script selects tests by name, and would pass
+/// silently if a name matched nothing.
+/// </summary>
 public sealed class CourseListTests
 {
     private const string Prefix = "Course_of_";

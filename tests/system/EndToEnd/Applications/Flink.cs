@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>Two JobManagers of Flink, of which one leads, a TaskManager, and a job that counts. ZooKeeper names its checkpoints.</summary>
+/// <summary>
+/// Runs Flink with an active and a standby JobManager, one TaskManager, and a counting job. Flink stores the pointers to the job's
+/// checkpoints in ZooKeeper.
+/// </summary>
 internal sealed class Flink(string hosts) : Application(nodes: 2)
 {
     private static readonly string Jars = Path.Combine(Tools.FlinkPackage, "pyflink", "lib", "*");
@@ -29,7 +32,8 @@ internal sealed class Flink(string hosts) : Application(nodes: 2)
     {
         foreach (var node in Started)
             await Until($"JobManager {node} answers", async () => await Ask(_firstPort + node, "overview") != "");
-        // The REST API answers from a cache for some seconds, so a single further checkpoint could be older than the step.
+        // Wait for four more checkpoints. Flink's REST API caches its answers for a few seconds, so just one more could have completed
+        // before the fault or migration under test.
         await Checkpoint("completed", await Checkpoint("completed", 0) + 4);
     }
 
@@ -50,7 +54,10 @@ internal sealed class Flink(string hosts) : Application(nodes: 2)
     protected override void Launch(int node) => RunFlink(
         NameOf(node), node, "org.apache.flink.runtime.entrypoint.StandaloneSessionClusterEntrypoint", "--configDir", Folder[NameOf(node)]);
 
-    /// <summary>Reads the leader's published address, because a standby JobManager answers as if it were the leader.</summary>
+    /// <summary>
+    /// Finds the leading JobManager from the address that it publishes in ZooKeeper. The REST API cannot tell, because a standby answers as
+    /// if it were the leader.
+    /// </summary>
     protected override async Task<int?> Leader()
     {
         await using var client = await QuorateSession.ConnectAsync(hosts, Cancel);
@@ -68,7 +75,10 @@ internal sealed class Flink(string hosts) : Application(nodes: 2)
         return number;
     }
 
-    /// <summary>Runs a Flink main class. Memory sizes are explicit, because the package lacks the scripts that compute them.</summary>
+    /// <summary>
+    /// Starts a Flink process. All memory sizes are set explicitly, because the installed PyFlink package lacks the launch scripts that
+    /// normally compute them.
+    /// </summary>
     private void RunFlink(string name, int node, params string[] arguments)
     {
         Directory.CreateDirectory(Folder[name]);

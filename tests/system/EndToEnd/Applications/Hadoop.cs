@@ -1,8 +1,8 @@
 namespace Quorate.Tests.EndToEnd.Applications;
 
 /// <summary>
-/// Two processes with Hadoop's ActiveStandbyElector, the election inside the NameNode's failover controller and YARN's ResourceManager.
-/// Their znodes have a digest ACL. What they keep in ZooKeeper is the last active node, which the next one must fence.
+/// Runs two processes with Hadoop's ActiveStandbyElector, the leader election used by the NameNode's failover controller and YARN's
+/// ResourceManager. They record the last active node in a znode with a digest ACL, and each new active node must first fence that one.
 /// </summary>
 internal sealed class Hadoop(string hosts) : Application(nodes: 2)
 {

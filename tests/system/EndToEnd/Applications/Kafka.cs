@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>Kafka's brokers in ZooKeeper mode, with a topic that all of them replicate. The controller leads.</summary>
+/// <summary>
+/// Runs Kafka brokers in ZooKeeper mode, with one topic replicated on all of them. The application's leader is the Kafka controller.
+/// </summary>
 internal sealed class Kafka(string hosts, int nodes) : Store(nodes)
 {
     private static readonly string Jars = Solr.Jars("cross-dc-manager/lib", "modules/cross-dc/lib", "server/lib");
@@ -23,7 +25,7 @@ internal sealed class Kafka(string hosts, int nodes) : Store(nodes)
 
     protected override async Task Recover()
     {
-        // The controller creates and deletes topics through ZooKeeper.
+        // Create and delete a topic to check that the controller can still use ZooKeeper, which both operations require.
         await Call($"create/topic{++_topics}");
         await Call($"delete/topic{_topics}");
         await Call("inSync");

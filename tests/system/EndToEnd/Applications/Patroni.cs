@@ -2,17 +2,19 @@ using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>Two PostgreSQL servers under Patroni, with synchronous replication. The primary leads.</summary>
+/// <summary>Runs two PostgreSQL servers under Patroni, with synchronous replication. The application's leader is the primary.</summary>
 internal sealed class Patroni(string hosts) : Store(nodes: 2)
 {
     /// <summary>SIGQUIT: PostgreSQL stops without a checkpoint, as in a crash, but frees its shared memory.</summary>
     private const int Quit = 3;
 
-    /// <summary>PostgreSQL refuses to run as root.</summary>
+    /// <summary>
+    /// A command prefix that switches to the postgres user if the tests run as root, because PostgreSQL refuses to run as root.
+    /// </summary>
     private static readonly string[] AsUser =
         Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
 
-    // For each node: PostgreSQL, and Patroni's REST API.
+    // Each node needs two ports: one for PostgreSQL and one for Patroni's REST API.
     private readonly int _firstPort = ServerProcess.FreePorts(4);
 
     public override string LeaderPath => "/service/numbers/leader";
@@ -59,7 +61,10 @@ internal sealed class Patroni(string hosts) : Store(nodes: 2)
           parameters: { unix_socket_directories: "", shared_buffers: 16MB }
         """)], ("HOME", Folder.Path));
 
-    /// <summary>Kills Patroni and PostgreSQL, as if their machine had failed. PostgreSQL is not a child process of Patroni.</summary>
+    /// <summary>
+    /// Kills Patroni and PostgreSQL, as if their machine had failed. PostgreSQL needs its own signal, because it is not in Patroni's
+    /// process tree.
+    /// </summary>
     protected override async Task Kill(int node)
     {
         await base.Kill(node);
@@ -77,7 +82,10 @@ internal sealed class Patroni(string hosts) : Store(nodes: 2)
 
     protected override async Task<IEnumerable<int>> Read(int node) => Numbers(await Query(node, "SELECT n FROM numbers"));
 
-    /// <summary>Runs a statement. A commit that waits for a standby is not cancelled, because it would then report success.</summary>
+    /// <summary>
+    /// Runs a SQL statement with psql. A slow statement is never cancelled in the server, because cancelling a commit that waits for the
+    /// synchronous standby makes it report success without being replicated.
+    /// </summary>
     private async Task<string> Query(int node, string sql)
     {
         string[] arguments = ["-XAqt", "-h", "127.0.0.1", "-p", $"{_firstPort + node}", "-U", "postgres", "-c", sql];

@@ -3,12 +3,12 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>SolrCloud, with a collection that has a replica on each node. The overseer leads.</summary>
+/// <summary>Runs SolrCloud with one collection that has a replica on each node. The application's leader is Solr's overseer.</summary>
 internal sealed class Solr(string hosts, int nodes) : Store(nodes)
 {
     private static readonly string Home = Path.Combine(Tools.SolrPackage, "libexec", "apache-solr");
 
-    // Each node also has a port for the command that stops it.
+    // Each node needs two ports: one for HTTP, and Solr's STOP_PORT.
     private readonly int _firstPort = ServerProcess.FreePorts(2 * nodes);
     private int _aliases;
 
@@ -20,7 +20,7 @@ internal sealed class Solr(string hosts, int nodes) : Store(nodes)
 
     protected override async Task Create()
     {
-        // Nodes that start together would both upload the default configuration.
+        // Start the nodes one at a time. Otherwise they would race to upload the default configuration to ZooKeeper.
         for (var node = 0; node < Nodes; node++)
         {
             Launch(node);
@@ -34,7 +34,7 @@ internal sealed class Solr(string hosts, int nodes) : Store(nodes)
     {
         await Until("all replicas are active", async () => (await Cluster())["collections"]!["numbers"]!["shards"]!["shard1"]!["replicas"]!
             .AsObject().Count(static replica => (string?)replica.Value!["state"] == "active") == Nodes);
-        // The overseer takes this command from a queue in ZooKeeper.
+        // Create an alias to check that the overseer works, since it receives that command through a queue in ZooKeeper.
         var alias = $"alias{++_aliases}";
         await Until("an alias is created", async () => await Collections($"CREATEALIAS&name={alias}&collections=numbers") is not null);
         await Until("Solr's page calls the ensemble green", async () =>

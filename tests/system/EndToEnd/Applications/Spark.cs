@@ -2,7 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>Two masters of Spark, of which one leads, a worker, and an application that runs jobs and is registered in ZooKeeper.</summary>
+/// <summary>
+/// Runs Spark with an active and a standby master, one worker, and a driver that keeps submitting jobs. The masters store the driver's
+/// registration in ZooKeeper.
+/// </summary>
 internal sealed class Spark(string hosts) : Application(nodes: 2)
 {
     private static readonly string Home = Path.Combine(Tools.SparkPackage, "pyspark"), Jars = Path.Combine(Home, "jars", "*");
@@ -13,7 +16,7 @@ internal sealed class Spark(string hosts) : Application(nodes: 2)
 
     public override string LeaderPath => "/spark/leader_election";
 
-    /// <summary>The active master exits whenever it loses its connection.</summary>
+    /// <summary>False, because Spark's active master exits whenever it loses its ZooKeeper connection.</summary>
     public override bool KeepsSessions => false;
 
     public override async Task Start()

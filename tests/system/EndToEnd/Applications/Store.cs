@@ -3,7 +3,10 @@ using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.Applications;
 
-/// <summary>An application that stores records. A client writes numbers all the time, and keeps those that were acknowledged.</summary>
+/// <summary>
+/// The base class for tested applications that store data. A background client continuously writes numbered records and remembers which
+/// were acknowledged, so that data loss can be detected.
+/// </summary>
 internal abstract class Store(int nodes) : Application(nodes)
 {
     private const int RecordsPerStep = 10;
@@ -31,7 +34,7 @@ internal abstract class Store(int nodes) : Application(nodes)
     public override async Task<string> Verify()
     {
         await StopWriting();
-        // A replica may still be fetching the last records.
+        // Poll rather than check once, because a replica may still be fetching the last records.
         foreach (var node in Started)
             await Until($"node {node} has all acknowledged records", async () =>
             {
@@ -53,10 +56,12 @@ internal abstract class Store(int nodes) : Application(nodes)
     /// <summary>Waits until all nodes are healthy.</summary>
     protected abstract Task Recover();
 
-    /// <summary>Writes a record, if possible through a node. Fails unless the application acknowledges it.</summary>
+    /// <summary>
+    /// Writes a record, through the given node if the application lets clients choose one. Throws unless the write is acknowledged.
+    /// </summary>
     protected abstract Task Write(int node, int record);
 
-    /// <summary>Reads all records, if possible from the copy of a node.</summary>
+    /// <summary>Reads all records, from the given node's own replica if the application supports that.</summary>
     protected abstract Task<IEnumerable<int>> Read(int node);
 
     protected static IEnumerable<int> Numbers(string lines) =>
@@ -71,7 +76,7 @@ internal abstract class Store(int nodes) : Application(nodes)
                 await Write(record % Nodes, record);
                 _acknowledged.Enqueue(record);
             }
-            catch (Exception error)   // the record may be there or not
+            catch (Exception error)   // A failed write may or may not have been applied, so the record is not required to exist.
             {
                 _lastError = error;
             }

@@ -9,13 +9,15 @@ using static Quorate.Tests.EndToEnd.Commands.HostileInputTests;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The audit log of a process that is killed, or whose output is slow, full or closed.</summary>
+/// <summary>Tests the audit log when the server is killed, or when its log destination is slow, full or closed.</summary>
 [Slow]
 public sealed class AuditOutputTests : IDisposable
 {
     private const int Operations = 10_000;
 
-    /// <summary>The client sends no pings while a test waits for the log, so its session must last as long as a test may.</summary>
+    /// <summary>
+    /// The raw test client sends no pings while a test waits for log output, so the session timeout must be as long as the test timeout.
+    /// </summary>
     private const int SessionTimeout = 300_000;
 
     private readonly TempFolder _folder = new();
@@ -26,7 +28,9 @@ public sealed class AuditOutputTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>A JSON log line repeats the message's arguments as separate fields.</summary>
+    /// <summary>
+    /// A JSON log line repeats the message's arguments as separate fields, so escaping only the message text would not be enough.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task Client_supplied_text_is_escaped_in_all_JSON_log_fields()
     {
@@ -41,7 +45,10 @@ public sealed class AuditOutputTests : IDisposable
         });
     }
 
-    /// <summary>The server is killed once while blocked partway through logging a multi, and again after it has caught up.</summary>
+    /// <summary>
+    /// The server is first killed while a full pipe blocks it halfway through logging a multi, and later again after it has logged the
+    /// rest. Each create must appear in the audit log exactly once.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task After_a_kill_the_audit_log_continues_at_its_next_line()
     {
@@ -57,7 +64,7 @@ public sealed class AuditOutputTests : IDisposable
             while (lines.Count < 100)
                 lines.Add((await log.ReadLineAsync(cancel))!);
             blocked = log;
-            // While lines are queued, the log thread sleeps only if the pipe is full.
+            // Wait until the server's log thread sleeps. It still has queued lines, so that means it is blocked on the full pipe.
             var threads = $"/proc/{await File.ReadAllTextAsync(_folder["data/quorate.pid"], cancel)}/task";
             await Script.Run(new("sh", ["-c", $"until grep -qsF '(log) S' {threads}/*/stat; do sleep 0.01; done"]), cancel);
         }, async () => lines.AddRange((await blocked.ReadToEndAsync(cancel)).Split('\n')));
@@ -78,7 +85,10 @@ public sealed class AuditOutputTests : IDisposable
         Assert.Contains(lines, static line => Regex.IsMatch(line, @"The audit log is missing up to 2\d\d\d lines"));
     }
 
-    /// <summary>The test reads the log only after the clients have written. The log level is above that of audit lines.</summary>
+    /// <summary>
+    /// The test reads the log only after all writes are done, so the larger case overflows the log queue. The server runs with --log-level
+    /// error, which must not suppress audit lines.
+    /// </summary>
     [Theory(Timeout = 300_000)]
     [InlineData(2, false), InlineData(5, true)]
     public async Task Each_write_has_a_line_or_the_log_says_how_many_are_missing(int multis, bool overflows)
@@ -89,7 +99,8 @@ public sealed class AuditOutputTests : IDisposable
             for (var i = 0; i < multis; i++)
                 await WriteOften(client);
 
-            // Drain some lines so that a final marker write fits. Reading up to the marker also exposes an overstated drop count.
+            // Read some lines to make room in the log queue, then create /last as an end marker. Reading up to that marker, rather than
+            // until the counts add up, also catches a drop count that is too high.
             var lines = new List<string>();
             while (lines.Count < 1000)
                 lines.Add((await log.ReadLineAsync(cancel))!);
@@ -125,7 +136,10 @@ public sealed class AuditOutputTests : IDisposable
             && output.Contains("audit-log-stalled", StringComparison.Ordinal);
     }
 
-    /// <summary>The log file starts just below the file size limit. The test truncates it after it has filled up.</summary>
+    /// <summary>
+    /// Simulates a full disk by starting the log file just below the process's file size limit. Once writes fail, the test truncates the
+    /// file so that logging can resume.
+    /// </summary>
     [Theory(Timeout = 300_000)]
     [InlineData(1), InlineData(200_000), InlineData(201_500)]
     public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing(int room)
@@ -143,7 +157,8 @@ public sealed class AuditOutputTests : IDisposable
             var whole = Encoding.UTF8.GetString(tail).Split('\n')[..^1];
             await File.WriteAllTextAsync(log, "", cancel);
 
-            // The notice follows the first lines that can be written.
+            // The "Dropped N lines" notice is written after the first successful write. So log two more creates, to be sure that the notice
+            // has appeared.
             foreach (var path in (string[])["/next", "/last"])
             {
                 await client.Create(path, [], 0, cancel);
@@ -173,11 +188,11 @@ public sealed class AuditOutputTests : IDisposable
         Assert.Contains(
             $"is missing up to {Operations + 2} lines", Assert.Single(lines, static line => line.Contains("log is missing")));
 
-        // Each start adds only one audit line, for the create of /n.
+        // Stops the server gracefully. Each of the two runs on /dev/full also loses the audit line for creating /n, hence the "+ 2" above.
         Task Stop() => Script.Run(new("sh", ["-c", $"kill $(cat {_folder["data/quorate.pid"]}); flock {_folder["data"]} true"]), cancel);
     }
 
-    /// <summary>The log is a named pipe, whose reader has ended before the server starts.</summary>
+    /// <summary>The server logs to a named pipe that initially has no reader, so its log writes fail until the test attaches one.</summary>
     [Fact(Timeout = 300_000)]
     public async Task A_new_reader_of_the_log_pipe_is_told_how_many_lines_were_dropped()
     {
@@ -187,7 +202,7 @@ public sealed class AuditOutputTests : IDisposable
             await WriteOften(client);
             using var reader = Shell($"exec 3< {pipe}; echo open; exec cat <&3");
 
-            // The first line shows that the pipe has its reader.
+            // Wait for the reader to print "open", which confirms that it has opened the pipe.
             List<string> lines = [(await reader.StandardOutput.ReadLineAsync(cancel))!];
             foreach (var path in (string[])["/next", "/last"])
             {
@@ -213,7 +228,10 @@ public sealed class AuditOutputTests : IDisposable
         Assert.Equal(0, server.ExitCode);
     }
 
-    /// <summary>Without backpressure, the server would log these 60 MB faster than the test reads, and overflow its 8 MB queue.</summary>
+    /// <summary>
+    /// The test generates 60 MB of audit lines and reads them slowly. Without backpressure on client writes, the server's 8 MB log queue
+    /// would overflow.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task Writes_wait_for_a_slow_reader_so_that_no_line_is_lost()
     {

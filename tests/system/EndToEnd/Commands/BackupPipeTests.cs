@@ -2,7 +2,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>Backups that go through pipes, descriptors and links to them.</summary>
+/// <summary>Tests writing and reading backups through pipes, inherited file descriptors and symlinks such as /dev/stdout.</summary>
 [Slow]
 public sealed class BackupPipeTests
 {

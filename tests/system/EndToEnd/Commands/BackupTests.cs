@@ -6,7 +6,7 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.EndToEnd.Commands;
 
 /// <summary>
-/// The commands quorate snapshot and quorate restore: with an ensemble that is being written to, and after the permanent loss of a
+/// End-to-end tests of <c>quorate snapshot</c> and <c>quorate restore</c>, both under write load and after the permanent loss of a
 /// majority.
 /// </summary>
 [Slow]
@@ -87,7 +87,8 @@ public sealed class BackupTests
             Directory.Delete(lost.Data, recursive: true);
         }
 
-        // The survivor logs the missing members. It neither serves clients nor makes a backup that may lack acknowledged writes.
+        // The survivor must log which members are missing. Without a leader it must refuse clients, and also an online backup, which might
+        // lack acknowledged writes.
         await trio.Until(
             () => survivor.Output.Contains("A majority is missing: member 3 of 1 2 3 is not connected to 1, 2.", StringComparison.Ordinal),
             "the survivor says who is missing", cancel);
@@ -105,7 +106,7 @@ public sealed class BackupTests
         Assert.Contains("--unconfirmed", await Command(1, "restore", folder["backup"], "--to", first.Data), StringComparison.Ordinal);
         await Command(0, "restore", folder["backup"], "--to", first.Data, "--unconfirmed", "--no-wait");
 
-        // The survivor still has the data of the former ensemble. While it participates, no new ensemble forms.
+        // Give member 3 the survivor's old data directory. The new cluster must not form until that old data is deleted.
         Copy(survivor.Data, next.Members[2].Data);
         foreach (var member in next.Members)
             member.Launch();
@@ -124,7 +125,8 @@ public sealed class BackupTests
             await book.Verify(member, cancel);
         }
 
-        // Once the new ensemble exists, a member with the old data changes nothing and is recognized.
+        // Once the new cluster has formed, a member started with the old data must be rejected as belonging to a different cluster, without
+        // affecting the restored data.
         await next.Members[2].Kill();
         Copy(survivor.Data, next.Members[2].Data);
         next.Members[2].Launch();
@@ -144,7 +146,9 @@ public sealed class BackupTests
         Assert.Contains(
             "contains no Quorate data", await Command(1, "snapshot", server.Data, "--to", folder["backup"]), StringComparison.Ordinal);
         await server.Start(cancel);
-        using (var client = await RawClient.Connect(server.Port, Timeout / 2, cancel))   // below the wait that restore advises
+        // Keep this session's timeout below the default maxSessionTimeout, which the test later expects "quorate restore" to print as the
+        // time to wait.
+        using (var client = await RawClient.Connect(server.Port, Timeout / 2, cancel))
             Assert.Equal(0, (await client.Create("/a", new byte[5000], 0, cancel)).Error);
         await Command(0, "snapshot", server.Data, "--to", folder["backup"]);
         if (!OperatingSystem.IsWindows())
@@ -210,14 +214,16 @@ public sealed class BackupTests
 
     private static async Task Read(string endpoints, CancellationToken cancel)
     {
-        // Without kazoo, the rest of the test is still useful. With CI=true, kazoo must be installed.
+        // Skip only this check if kazoo is not installed, since the rest of the test is still useful. In CI, a missing kazoo is a failure.
         if (Tools.PythonWithKazoo is null && Environment.GetEnvironmentVariable("CI") != "true")
             return;
         Tools.NeedKazoo();
         await Script.RunToVerdict(new(Tools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("restored.py"), endpoints } }, cancel);
     }
 
-    /// <summary>Runs a command that must return an exit code. Returns its output.</summary>
+    /// <summary>
+    /// Runs <c>quorate</c> with the given arguments, asserts that it exits with <paramref name="code"/>, and returns its stdout and stderr.
+    /// </summary>
     private static async Task<string> Command(int code, params string[] arguments)
     {
         var (exit, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, arguments);
@@ -233,7 +239,7 @@ public sealed class BackupTests
             File.Copy(file, Path.Combine(to, Path.GetFileName(file)), overwrite: true);
     }
 
-    /// <summary>The acknowledged znodes below /kept, each with its name as its data.</summary>
+    /// <summary>Creates znodes below /kept and tracks the acknowledged ones, to verify later that a restore contains them.</summary>
     private sealed class WrittenNodes
     {
         private readonly List<string> _names = [];
@@ -269,7 +275,7 @@ public sealed class BackupTests
             await Write(client, string.Create(CultureInfo.InvariantCulture, $"{number:d6}"), cancel);
         }
 
-        /// <summary>Requires that the next backup contains all writes that are acknowledged so far.</summary>
+        /// <summary>Records the writes acknowledged so far as those that <c>Verify</c> must find after the restore.</summary>
         public async Task Expect(ServerProcess member, CancellationToken cancel)
         {
             lock (_names)

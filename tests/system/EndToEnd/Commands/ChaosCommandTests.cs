@@ -2,7 +2,10 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The timing-independent behavior of quorate chaos. Its verdicts depend on real time, so tests/sweeps checks them.</summary>
+/// <summary>
+/// Tests the parts of <c>quorate chaos</c> that do not depend on timing. Whether it finds bugs in a program depends on real time, and is
+/// tested in tests/sweeps instead.
+/// </summary>
 [Slow]
 public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
 {

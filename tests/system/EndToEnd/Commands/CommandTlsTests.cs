@@ -5,7 +5,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The client commands of quorate with a port that demands TLS and a certificate.</summary>
+/// <summary>Tests quorate's client commands against a server that requires TLS and a client certificate.</summary>
 [Slow]
 public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsAuthority>
 {
@@ -22,7 +22,8 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         while (!holder.Output.Contains("runs", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
         holder.Signal(Signals.Kill);
-        await holder.Exit(cancel);   // also waits until the guard has closed the output
+        // This also waits for the guard process, which shares the holder's output and releases the lock after the holder dies.
+        await holder.Exit(cancel);
         var list = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/job", "-s", server.Endpoint, "--wait", "60"])
         {
             Environment =
@@ -59,7 +60,9 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         try
         {
             var first = new byte[1];
-            for (var received = 0; received == 0;)   // on a busy machine, a connection attempt can time out
+            // On a busy machine the client may time out and close a connection before sending anything, so accept until one delivers a
+            // byte.
+            for (var received = 0; received == 0;)
             {
                 using var accepted = await listener.AcceptSocketAsync(cancel);
                 received = await accepted.ReceiveAsync(first.AsMemory(), cancel);
@@ -74,7 +77,8 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
 
     [Theory(Timeout = 300_000)]
     [InlineData("exec >/dev/full")]
-    [InlineData("mkfifo $0; exec 1<>$0; dd if=/dev/zero of=$0 oflag=nonblock bs=4096 2>/dev/null")]   // a full pipe
+    // redirects stdout to a full pipe, so that logging blocks
+    [InlineData("mkfifo $0; exec 1<>$0; dd if=/dev/zero of=$0 oflag=nonblock bs=4096 2>/dev/null")]
     public async Task A_witness_closes_a_session_on_a_closed_ensemble_with_its_own_certificate_even_if_it_cannot_log(string redirect)
     {
         var cancel = TestContext.Current.CancellationToken;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The completion scripts in real shells, with names of znodes that a hostile client has chosen.</summary>
+/// <summary>Tests the tab completion scripts in real shells, using znode names that attempt shell injection.</summary>
 [Slow]
 public sealed class CompletionTests : IAsyncLifetime
 {
@@ -14,7 +14,8 @@ public sealed class CompletionTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        // A completion gives up after 2 s, which a busy machine can exceed. Only then is an empty result requested again.
+        // Completion gives up and prints nothing after 2 s, which can happen on a busy machine. This wrapper retries an empty result, but
+        // only if it took that long.
         _folder.Write("quorate", $$"""
             #!/bin/sh
             while began=$(date +%s); do

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The commands of quorate that work on znodes, against a running server.</summary>
+/// <summary>End-to-end tests of the quorate commands that read and write znodes, and of <c>quorate shell</c>.</summary>
 [Slow]
 public sealed class DataCommandTests : IAsyncLifetime
 {
@@ -65,7 +65,8 @@ public sealed class DataCommandTests : IAsyncLifetime
         };
         using var shell = Process.Start(start)!;
         await shell.StandardInput.WriteAsync("\ufeffcreate /first\ndelete /first\n");
-        await shell.StandardInput.WriteAsync("addauth unknown credential\n");   // ends the first session, but not the shell
+        // An unknown auth scheme ends the session. The shell must carry on with a new one.
+        await shell.StandardInput.WriteAsync("addauth unknown credential\n");
         await shell.StandardInput.WriteAsync("create -e /mine data\nget -s /missing\nget /mine\ndeleteall /mine\nls /\nquit\n");
         shell.StandardInput.Close();
         var output = await shell.StandardOutput.ReadToEndAsync(cancel);
@@ -188,7 +189,10 @@ public sealed class DataCommandTests : IAsyncLifetime
         Assert.Equal((0, "three"), await Run(cancel, "get", "/a/b"));
     }
 
-    /// <summary>In canonical mode, a terminal truncates long pasted lines.</summary>
+    /// <summary>
+    /// A terminal in canonical mode truncates long lines. The shell must leave that mode early, or lines pasted while it is still
+    /// connecting would be cut off.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task The_shell_leaves_canonical_terminal_mode_before_it_connects()
     {
@@ -274,11 +278,13 @@ public sealed class DataCommandTests : IAsyncLifetime
         Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals");
         await Run(cancel, "create", "/a");
         using var watch = new CommandProcess("watch", "/", "--recursive", "--data", "--server", _server.Endpoint);
-        for (var i = 0; !watch.Output.Contains("changed   /a", StringComparison.Ordinal); i++)   // until the watch is set
+        // Repeat the write, because the command may not have set its watch yet.
+        for (var i = 0; !watch.Output.Contains("changed   /a", StringComparison.Ordinal); i++)
             await Run(cancel, "set", "/a", $"first\nnew {i}");
         while (!watch.Output.Contains("new ", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
-        Assert.Matches("\n  first\r?\n  new ", watch.Output);   // so that data cannot pass for an event
+        // Data lines are indented, so that znode data cannot be mistaken for an event line.
+        Assert.Matches("\n  first\r?\n  new ", watch.Output);
         watch.Signal(Signals.Terminate);
         Assert.Equal(128 + Signals.Terminate, await watch.Exit(cancel));
     }

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The commands store the bytes that they were given, or nothing.</summary>
+/// <summary>Tests that quorate's commands never silently alter their input: they store the exact bytes, or fail without writing.</summary>
 [Slow]
 public sealed class DataInputTests(JobShell shell) : IClassFixture<JobShell>
 {
@@ -31,7 +31,8 @@ public sealed class DataInputTests(JobShell shell) : IClassFixture<JobShell>
     [Fact]
     public async Task The_servers_jute_maxbuffer_determines_the_maximum_data_size()
     {
-        const int RequestBytes = 3_000_000, Longest = RequestBytes - 22;   // the header, the path /a, two lengths and the version
+        // A setData request for /a has 22 bytes besides the data: the header, the path, two length fields and the version.
+        const int RequestBytes = 3_000_000, Longest = RequestBytes - 22;
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         server.Configure("jute.maxbuffer", $"{RequestBytes}");
         await server.Start(Cancel);

@@ -12,7 +12,7 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The command quorate dns, asked by the real dig, dnsmasq, HAProxy and Prometheus.</summary>
+/// <summary>End-to-end tests of <c>quorate dns</c>, with the real dig, dnsmasq, HAProxy and Prometheus as its clients.</summary>
 [Slow]
 public sealed partial class DnsTests : IAsyncLifetime
 {
@@ -90,7 +90,8 @@ public sealed partial class DnsTests : IAsyncLifetime
     public async Task A_long_answer_is_truncated_over_UDP_and_complete_over_TCP_despite_hostile_clients()
     {
         var cancel = TestContext.Current.CancellationToken;
-        // Some hosts first occur beyond the 16 KiB that the pointers of compressed names can reach.
+        // Make the answer longer than 16 KiB, the largest offset that a DNS compression pointer can address, so that some repeated host
+        // names cannot be compressed.
         var instances = Enumerable.Range(0, 700).Select(static i => (Host: i / 2, Port: 80 + (i % 2))).ToList();
         await Task.WhenAll(instances.Select(at => Register("orders", $"http://10.0.{at.Host / 256}.{at.Host % 256}:{at.Port}")));
         using var dns = Start();
@@ -128,9 +129,10 @@ public sealed partial class DnsTests : IAsyncLifetime
 
         const int NoError = 0, FormatError = 1, Opt = 41, Hip = 55;
         byte[] question = [6, .. "orders"u8, 7, .. "service"u8, 7, .. "quorate"u8, 0, 0, 1, 0, 1];
-        Assert.Equal(NoError, await CodeOf(Opt, [0, 12, .. WithLength(new byte[8000])]));   // padding
+        Assert.Equal(NoError, await CodeOf(Opt, [0, 12, .. WithLength(new byte[8000])]));   // EDNS option 12 is padding
         Assert.Equal(FormatError, await CodeOf(Opt, [0, 12, .. WithLength(new byte[8200])]));
-        // These pointers lead beyond the message, so they would be an error if the names in the record were expanded.
+        // The 0xff bytes form name compression pointers beyond the end of the message. Getting no error shows that the server does not
+        // parse the names inside this additional record.
         Assert.Equal(NoError, await CodeOf(Hip, [0, 0, 0, 0, .. Enumerable.Repeat((byte)0xff, 8000)]));
 
         async Task<int> CodeOf(byte type, byte[] data)
@@ -162,9 +164,11 @@ public sealed partial class DnsTests : IAsyncLifetime
             Assert.Matches("^(NOERROR|SERVFAIL)$", await Dig("billing.leader.quorate", "A"));
             await election.AcquireLeadershipAsync(cancel);
             await Becomes("1 256 81 0a000009.addr.quorate.", "_billing._tcp.leader.quorate", "SRV");
-            await Until(() => Task.FromResult(Directory.GetFiles(_folder.Path, "*.json").Length == 3));   // the names, and two services
+            // Wait for three cache files: the list of service names, and one for each service.
+            await Until(() => Task.FromResult(Directory.GetFiles(_folder.Path, "*.json").Length == 3));
 
-            // The connection stays open, so the name server still believes that its view is current.
+            // Freeze the server, so that "quorate dns" stays connected and notices no outage. It must still not answer with a leader that
+            // it cannot confirm.
             _server.Signal(Signals.Stop);
             Assert.Equal("SERVFAIL", await Dig("billing.leader.quorate", "A"));
             await _server.Kill();
@@ -257,7 +261,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         await app.StartAsync(cancel);
         await using var first = await _registry.RegisterAsync(
             At("orders", urls[0]) with { Metadata = new Dictionary<string, string> { ["build-id"] = "7" } }, cancel);
-        // A service that the name server may not read must not hide the others from Prometheus.
+        // Add a service whose ACL denies "quorate dns" read access. Prometheus must still discover the other services.
         await using var owner = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
         await owner.AddAuthAsync("digest", "bob:secret"u8.ToArray(), cancel);
         await owner.CreateAsync("/services/secret", acl: AclRule.Creator, cancellationToken: cancel);
@@ -349,7 +353,8 @@ public sealed partial class DnsTests : IAsyncLifetime
         try
         {
             using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{front}") };
-            // One round could show the right share by chance, if HAProxy discovers an instance partway through it.
+            // Measure twice. A single batch of 100 requests could send a tenth to the canary by chance, if HAProxy discovers it partway
+            // through.
             await Until(async () => await CanaryGetsATenth(http) && await CanaryGetsATenth(http));
         }
         finally
@@ -398,7 +403,8 @@ public sealed partial class DnsTests : IAsyncLifetime
         {
             await Becomes("10.0.0.7", "orders.service.quorate", "A");
             await client.ConnectAsync(IPAddress.Loopback, _port, TestContext.Current.CancellationToken);
-            await Becomes("10.0.0.7", "orders.service.quorate", "A", "+tcp");   // proves that the first connection was accepted
+            // Connections are accepted in order, so this answer proves that the idle connection above was accepted too.
+            await Becomes("10.0.0.7", "orders.service.quorate", "A", "+tcp");
             first.Signal(15);
             await first.Exit(Cancel);
         }
@@ -423,7 +429,10 @@ public sealed partial class DnsTests : IAsyncLifetime
             dns.Output.Contains(words, StringComparison.Ordinal) && register.Output.Contains(words, StringComparison.Ordinal)));
     }
 
-    /// <summary>Returns the only name besides localhost that every machine resolves, and its IPv4 address.</summary>
+    /// <summary>
+    /// Returns this machine's host name and IPv4 address. Apart from localhost, it is the only name that is sure to resolve wherever the
+    /// tests run.
+    /// </summary>
     private static async Task<(string Name, IPAddress Address)> OwnHost(CancellationToken cancel) =>
         (Dns.GetHostName(), (await Dns.GetHostAddressesAsync(Dns.GetHostName(), AddressFamily.InterNetwork, cancel))[0]);
 

@@ -5,7 +5,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The command quorate export. The real ZooKeeper starts with the result.</summary>
+/// <summary>Tests that <c>quorate export</c> writes a data directory from which a real ZooKeeper can start.</summary>
 [Slow]
 public sealed class ExportTests
 {
@@ -59,7 +59,8 @@ public sealed class ExportTests
             StringComparison.Ordinal);
         Assert.Equal(0, session.ChildCount("/mine"));
 
-        // ZooKeeper logs a digest of the whole tree with each write, and the import compares it with the imported tree.
+        // Import ZooKeeper's files again to check the state that clients cannot see. The import also verifies the tree digest that
+        // ZooKeeper logs with each write.
         await zooKeeper.Kill();
         var tree = Imported(zooKeeper.Data);
         Assert.Equal(EphemeralType.Ttl(3_600_000), tree.Find("/ttl"u8)!.Owner);
@@ -170,7 +171,8 @@ public sealed class ExportTests
         var settings = new Dictionary<string, string>(ServerSettings.LongSessions) { ["dataLogDir"] = folder["log"] };
         await using var server = new QuorateProcess(settings);
         await server.Start(TestContext.Current.CancellationToken);
-        Assert.Equal(0, await server.Terminate(Cancel));   // leaves a snapshot that lacks all later writes
+        // A clean shutdown leaves a snapshot in dataDir. Exporting that without the journal would silently lose the write below.
+        Assert.Equal(0, await server.Terminate(Cancel));
         await server.Start(Cancel);
         using (var session = new RawSession(server.Port, 30_000))
             session.Create("/late");
@@ -278,7 +280,9 @@ public sealed class ExportTests
     private static async Task Refused(string words, string source, string to) =>
         Assert.Contains(words, await Command(1, "export", source, "--to", to), StringComparison.Ordinal);
 
-    /// <summary>Runs a command that must return an exit code. Returns its output.</summary>
+    /// <summary>
+    /// Runs <c>quorate</c> with the given arguments, asserts that it exits with <paramref name="code"/>, and returns its stdout and stderr.
+    /// </summary>
     private static async Task<string> Command(int code, params string[] arguments)
     {
         var (exit, output, errors) = await QuorateProcess.Run(Cancel, arguments);

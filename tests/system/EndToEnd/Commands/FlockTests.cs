@@ -4,7 +4,10 @@ namespace Quorate.Tests.EndToEnd.Commands;
 [Slow]
 public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 {
-    /// <summary>Runs a command in a terminal, and prints whether <c>./job</c>, which reads from it, is stopped.</summary>
+    /// <summary>
+    /// Shell code that defines <c>./job</c>, a program that reads from the terminal, and <c>in_terminal</c>, which runs a command in a
+    /// pseudo-terminal and prints the job's process state once it has halted.
+    /// </summary>
     private const string Reader = """
         program job 'echo $$ >up; exec head -1 /dev/tty'; mkfifo end
         in_terminal() {
@@ -16,7 +19,9 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 
         """;
 
-    /// <summary>The cases in which both behave the same, each with a script and part of its expected output.</summary>
+    /// <summary>
+    /// The cases in which <c>quorate lock</c> must behave exactly like flock: a shell script, and a substring of its expected output.
+    /// </summary>
     private static readonly Dictionary<string, (string Script, string Prints)> Same = new()
     {
         ["an exit code"] = ("$LOCK sh -c 'exit 42'; echo $?", "42"),
@@ -118,7 +123,10 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal(expected, await shell.Run(script));
     }
 
-    /// <summary>The native build has caller_signals.c linked in, and hosts/deploy/check tests that. This build preloads it.</summary>
+    /// <summary>
+    /// caller_signals.c records the inherited signal state before the .NET runtime changes it. The native binary links that file in (tested
+    /// by hosts/deploy/check). This test runs the managed build, so it loads the code with LD_PRELOAD.
+    /// </summary>
     [Theory]
     [InlineData("--ignore-signal=PIPE")]
     [InlineData("--ignore-signal=FPE,RTMIN,TERM --block-signal=RTMIN,USR1")]

@@ -4,7 +4,10 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>quorate import --follow and --dry-run on recorded ZooKeeper files, while other listeners hold ZooKeeper's ports.</summary>
+/// <summary>
+/// Tests <c>quorate import --follow</c> and <c>--dry-run</c> on recorded ZooKeeper data files. No ZooKeeper runs; where needed, plain TCP
+/// listeners occupy its ports.
+/// </summary>
 [Slow]
 public sealed class FollowerTests : IAsyncDisposable
 {
