@@ -4,7 +4,7 @@ namespace Quorate.Tests.Kubernetes;
 public sealed class BackupStories
 {
     [Fact]
-    public async Task A_scheduled_backup_is_restored_once_and_only_after_the_maximum_session_timeout()
+    public async Task Restoring_a_scheduled_backup_waits_for_the_maximum_session_timeout_and_is_not_repeated_by_later_upgrades()
     {
         await using var release = await Release.Start("restore", "--set config.maxSessionTimeout=150000");
         var clients = await Workload.Start(release);
@@ -40,7 +40,7 @@ public sealed class BackupStories
     }
 
     [Fact]
-    public async Task An_install_restores_a_backup_file_and_a_sole_member_that_then_loses_its_volume_waits()
+    public async Task Helm_install_restores_a_backup_and_a_single_member_does_not_start_empty_after_losing_its_volume()
     {
         await using var release = await Release.Start("restore-one", "--set members=1,backup.schedule=@yearly");
         await release.Quorate("create /kept backup");

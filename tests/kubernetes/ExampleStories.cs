@@ -7,7 +7,7 @@ public sealed class ExampleStories
     private const string SuperDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
 
     [Fact]
-    public async Task The_witness_passes_a_lock_on_long_before_the_session_of_30_seconds_would_expire()
+    public async Task The_witness_sidecar_releases_the_lock_of_a_dead_client_long_before_its_session_would_expire()
     {
         await using var release = await Release.Start("witness");
         var home = release.Home;
@@ -41,7 +41,7 @@ public sealed class ExampleStories
     }
 
     [Fact]
-    public async Task The_compose_file_keeps_its_data_and_Curator_through_restarts_and_a_deleted_volume()
+    public async Task The_Docker_Compose_cluster_keeps_its_data_and_serves_Curator_after_restarts_and_a_deleted_volume()
     {
         // Docker gets its own network namespace, so that its firewall rules do not conflict with those of the pods.
         var engine = await Succeeds(Shell(

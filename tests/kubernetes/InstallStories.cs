@@ -4,7 +4,7 @@ namespace Quorate.Tests.Kubernetes;
 public sealed class InstallStories
 {
     [Fact]
-    public async Task An_install_passes_its_test_and_outlasts_a_deleted_leader_and_an_uninstall()
+    public async Task An_installed_chart_passes_helm_test_and_keeps_its_data_through_leader_deletion_and_a_reinstall()
     {
         await using var release = await Release.Start("install", @"--set 'config.admin\.serverPort=2170'");
         var clients = await Workload.Start(release);
@@ -29,7 +29,7 @@ public sealed class InstallStories
     }
 
     [Fact]
-    public async Task In_a_TLS_only_install_clients_need_a_certificate_and_the_charts_jobs_do_not()
+    public async Task A_TLS_only_install_rejects_clients_without_a_certificate_but_passes_helm_test()
     {
         await using var release = await Release.Prepare("values");
         var home = release.Home;
@@ -59,7 +59,7 @@ public sealed class InstallStories
     /// ManifestTests covers both.
     /// </summary>
     [Fact]
-    public async Task The_values_for_production_admit_only_clients_with_a_certificate_and_keep_backups()
+    public async Task The_production_Helm_values_require_client_certificates_and_enable_backups()
     {
         await using var release = await Release.Prepare("production");
         var (home, applications) = (release.Home, release.Applications);
@@ -95,7 +95,7 @@ public sealed class InstallStories
     }
 
     [Fact]
-    public async Task The_output_of_helm_template_serves_and_a_large_backup_kills_no_member()
+    public async Task A_cluster_deployed_with_helm_template_serves_clients_and_takes_a_large_backup_without_pod_restarts()
     {
         await using var release = await Release.Prepare("template");
         var home = release.Home;

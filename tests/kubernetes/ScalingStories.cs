@@ -4,7 +4,7 @@ namespace Quorate.Tests.Kubernetes;
 public sealed class ScalingStories
 {
     [Fact]
-    public async Task One_member_grows_to_three_and_five_shrinks_to_three_and_one_and_grows_on_the_kept_volumes()
+    public async Task Scaling_up_and_down_between_one_and_five_members_does_not_disturb_clients()
     {
         await using var release = await Release.Start("scale", "--set members=1");
         var clients = await Workload.Start(release);
@@ -25,7 +25,7 @@ public sealed class ScalingStories
     }
 
     [Fact]
-    public async Task Curator_in_the_same_namespace_outlasts_a_removed_leader_and_the_restart_of_all_others()
+    public async Task Curator_keeps_its_session_when_an_upgrade_removes_the_leader_and_restarts_all_other_members()
     {
         await using var release = await Release.Start("shrink", "--set members=5");
         await release.Home.Enforce("privileged");   // the Curator pod mounts the node's Java as a hostPath volume

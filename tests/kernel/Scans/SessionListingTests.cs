@@ -28,7 +28,7 @@ public sealed class SessionListingTests
     }
 
     [Fact]
-    public void Each_sort_order_lists_the_heaviest_session_first()
+    public void Sorting_sessions_by_watches_ephemerals_or_requests_lists_the_highest_count_first()
     {
         var watcher = First(SessionOrder.Watches);
         Assert.Equal((IdOf(_watcher), 5), (watcher.Id, watcher.Watches));
@@ -45,7 +45,7 @@ public sealed class SessionListingTests
     }
 
     [Fact]
-    public void A_session_is_found_by_id_or_address()
+    public void The_session_listing_can_be_searched_by_session_id_or_client_address()
     {
         Assert.Equal(IdOf(_reader), First(SessionOrder.Watches, "0.0.77").Id);
         Assert.Equal(IdOf(_owner), First(SessionOrder.Watches, IdOf(_owner).ToUpperInvariant()).Id);

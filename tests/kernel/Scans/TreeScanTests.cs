@@ -57,7 +57,7 @@ public sealed class TreeScanTests
     }
 
     [Fact]
-    public void A_scan_ends_although_clients_create_faster_than_it_reads()
+    public void A_tree_scan_terminates_even_if_clients_keep_creating_znodes()
     {
         var tree = new Tree(1);
         tree.Create("/top");
@@ -71,7 +71,7 @@ public sealed class TreeScanTests
     }
 
     [Fact]
-    public void Only_the_beginning_of_a_long_path_is_kept()
+    public void A_subtree_scan_truncates_long_paths_in_its_results()
     {
         var tree = new Tree(1);
         tree.Create("/" + new string('a', 100_000));

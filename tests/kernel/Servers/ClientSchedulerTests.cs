@@ -126,7 +126,7 @@ public sealed class ClientSchedulerTests
 
     [Theory]
     [InlineData(20), InlineData(5000), InlineData(100_000)]
-    public void SetWatches_frames_after_an_abandoned_ConnectRequest_are_dropped_with_it(int bytes)
+    public void SetWatches_frames_are_dropped_with_the_ConnectRequest_of_a_client_that_already_disconnected(int bytes)
     {
         var host = new Host(1);
         var connection = host.Connections[0];
@@ -145,7 +145,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void The_host_learns_that_frames_are_handled_only_after_the_last_of_them()
+    public void ReportWhenHandled_notifies_the_host_only_after_all_queued_frames_are_delivered()
     {
         var host = new Host(1);
         var connection = host.Connections[0];
@@ -158,7 +158,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void A_sasl_packet_is_handled_only_when_it_has_been_evaluated()
+    public void A_SASL_packet_is_reported_as_handled_only_after_the_host_has_evaluated_its_token()
     {
         var host = new Host(1);
         var connection = host.Connections[0];
@@ -174,7 +174,7 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
-    public void An_abandoned_ConnectRequest_is_reported_as_handled_without_waiting_for_an_unread_EOF()
+    public void The_ConnectRequest_of_a_disconnected_client_is_reported_as_handled_before_the_EOF_is_read()
     {
         var host = new Host(1);
         var connection = host.Connections[0];

@@ -14,7 +14,7 @@ public sealed class ClockTests
     private static readonly Settings Cleaning = new() { ContainerCheckInterval = TimeSpan.FromSeconds(1) };
 
     [Fact]
-    public void A_clock_that_jumps_by_a_year_is_logged_and_affects_neither_sessions_nor_order()
+    public void A_clock_jump_of_a_year_is_logged_and_does_not_disturb_sessions_or_writes()
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 8000);
@@ -43,7 +43,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void Small_corrections_and_late_hosts_are_not_logged()
+    public void Small_clock_corrections_and_process_pauses_are_not_logged_as_clock_jumps()
     {
         var world = SoloWorld.Serving();
         for (var i = 0; i < 100; i++)
@@ -126,7 +126,7 @@ public sealed class ClockTests
     }
 
     [Fact]
-    public void A_restart_delays_the_end_of_a_long_TTL_by_at_most_an_hour()
+    public void A_restart_delays_the_expiry_of_a_znode_with_a_long_TTL_by_at_most_an_hour()
     {
         var world = SoloWorld.Serving();
         CreateTtl(world, "/ttl", seconds: 7200);

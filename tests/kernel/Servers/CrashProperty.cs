@@ -44,7 +44,7 @@ public class CrashProperty
         };
 
     [Fact]
-    public void After_any_crashes_acknowledged_writes_are_there_and_none_is_partial() =>
+    public void Acknowledged_writes_survive_random_crashes_and_no_write_is_partially_applied() =>
         Gen.Select(GenSettings, GenLimits, Gen.ULong, GenEvent.Array[1, 60]).Sample((settings, limits, seed, events) =>
         {
             var life = new ServerRun(settings, limits, seed);

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Servers;
 public class DeterminismTests
 {
     [Fact]
-    public void Equal_inputs_have_equal_effects_byte_for_byte() =>
+    public void A_server_given_the_same_inputs_and_seed_produces_byte_identical_output() =>
         Gen.ULong.Sample(seed =>
         {
             Assert.Equal(RunWorkload(seed, seed), RunWorkload(seed, seed));

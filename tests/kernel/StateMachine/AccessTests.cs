@@ -56,7 +56,7 @@ public class AccessTests
     private static readonly byte[] FromLocalhost = AclBytes.Identities(("ip", "127.0.0.1"));
 
     [Fact]
-    public void An_entry_for_anyone_grants_its_permissions_to_all_and_no_others()
+    public void A_world_anyone_ACL_entry_grants_exactly_its_permissions_to_every_client()
     {
         for (var granted = 0; granted < 32; granted++)
             for (var wanted = 1; wanted < 32; wanted++)
@@ -64,7 +64,7 @@ public class AccessTests
     }
 
     [Fact]
-    public void One_of_several_permissions_is_sufficient()
+    public void An_access_check_for_several_permissions_passes_if_the_ACL_grants_any_of_them()
     {
         Assert.True(Allows([(16, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
         Assert.True(Allows([(1, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
@@ -72,7 +72,7 @@ public class AccessTests
     }
 
     [Fact]
-    public void A_null_and_an_empty_list_permit_everything()
+    public void A_null_or_empty_ACL_permits_everything()
     {
         Assert.True(Allows([0xFF, 0xFF, 0xFF, 0xFF], Permissions.Write, NoIdentities));
         Assert.True(Allows([], Permissions.Write, NoIdentities));
@@ -109,7 +109,7 @@ public class AccessTests
     }
 
     [Fact]
-    public void The_super_user_passes_every_list_and_so_do_all_clients_if_lists_are_ignored()
+    public void Access_is_always_granted_to_the_super_user_or_when_ACL_checks_are_disabled()
     {
         var super = AclBytes.Identities(("ip", "127.0.0.1"), ("super", ""));
         Assert.True(Allows([(0, "world", "anyone")], Permissions.Admin, super));
@@ -128,7 +128,7 @@ public class AccessTests
     [InlineData("::/0", false)]             // every IPv6 client, but no IPv4 one
     [InlineData("::1", false)]
     [InlineData("nonsense", false)]         // an invalid id that was stored without validation
-    public void An_ip_entry_matches_the_address_under_its_mask(string id, bool matches) =>
+    public void An_ip_ACL_entry_matches_only_clients_in_its_subnet(string id, bool matches) =>
         Assert.Equal(matches, Allows([(31, "ip", id)], Permissions.Read, FromLocalhost));
 
     [Theory]
@@ -139,7 +139,7 @@ public class AccessTests
     [InlineData("0.0.0.0/0", "2001:db8::7", false)]
     [InlineData("fe80::/10", "fe80::1%eth0", true)]
     [InlineData("10.1.2.3", "::ffff:10.1.2.3", true)]
-    public void An_ip_entry_matches_clients_of_both_families(string id, string client, bool matches) =>
+    public void An_ip_ACL_entry_matches_IPv4_and_IPv6_clients_by_subnet(string id, string client, bool matches) =>
         Assert.Equal(matches, Allows([(31, "ip", id)], Permissions.Read, AclBytes.Identities(("ip", client))));
 
     [Fact]

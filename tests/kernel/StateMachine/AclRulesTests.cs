@@ -44,14 +44,14 @@ public class AclRulesTests
     [InlineData("world", null, false)]
     [InlineData("digest", null, false)]
     [InlineData("ip", "2001:db8::/129", false)]
-    public void Each_scheme_checks_the_form_of_its_ids(string? scheme, string? id, bool accepted)
+    public void Each_ACL_scheme_validates_the_syntax_of_its_ids(string? scheme, string? id, bool accepted)
     {
         var expected = accepted ? [(31, scheme!, id!)] : Array.Empty<(int, string, string)>();
         Assert.Equal(expected, Fix([(31, scheme, id)], FromLocalhost));
     }
 
     [Fact]
-    public void An_empty_and_a_null_list_are_refused()
+    public void An_empty_or_null_ACL_is_rejected()
     {
         Assert.Empty(Fix([], Bob));
         var arena = new Arena();
@@ -68,12 +68,12 @@ public class AclRulesTests
         Assert.Equal([(permissions, "world", "anyone")], Fix([(permissions, "world", "anyone")], FromLocalhost));
 
     [Fact]
-    public void Equal_entries_are_kept_once_at_their_first_position() =>
+    public void Duplicate_ACL_entries_are_removed_keeping_the_first_occurrence() =>
         Assert.Equal([(31, "world", "anyone"), (1, "world", "anyone")],
             Fix([(31, "world", "anyone"), (31, "world", "anyone"), (1, "world", "anyone"), (31, "world", "anyone")], FromLocalhost));
 
     [Fact]
-    public void An_auth_entry_is_replaced_by_one_entry_for_each_proven_identity()
+    public void An_auth_ACL_entry_expands_to_one_entry_per_authenticated_identity()
     {
         var both = AclBytes.Identities(("digest", "bob:x"), ("ip", "127.0.0.1"), ("x509", "CN=al"));
         Assert.Equal([(5, "digest", "bob:x"), (5, "x509", "CN=al"), (1, "world", "anyone")],
@@ -88,12 +88,12 @@ public class AclRulesTests
     }
 
     [Fact]
-    public void Entries_that_become_equal_by_expansion_are_all_kept() =>
+    public void Duplicates_that_result_from_expanding_auth_ACL_entries_are_not_removed() =>
         Assert.Equal([(1, "digest", "bob:x"), (1, "digest", "bob:x"), (1, "digest", "bob:x")],
             Fix([(1, "auth", ""), (1, "auth", "x"), (1, "digest", "bob:x")], Bob));
 
     [Fact]
-    public void An_invalid_entry_refuses_the_list_and_leaves_nothing_behind()
+    public void An_ACL_with_an_invalid_entry_is_rejected_without_writing_partial_output()
     {
         var arena = new Arena();
         arena.Append("kept"u8);
@@ -103,7 +103,7 @@ public class AclRulesTests
     }
 
     [Fact]
-    public void X509_entries_must_be_enabled_and_contain_a_distinguished_name()
+    public void An_x509_ACL_entry_is_valid_only_if_x509_is_enabled_and_its_id_is_a_distinguished_name()
     {
         Assert.Empty(Fix([(31, "x509", "CN=x")], FromLocalhost));
         Assert.Equal([(31, "x509", "CN=x")], Fix([(31, "x509", "CN=x")], FromLocalhost, ReplicatedSettings.X509));
@@ -119,14 +119,14 @@ public class AclRulesTests
     [InlineData("bob/admin/x@EXAMPLE.COM", false)]
     [InlineData("bob@EXAMPLE@COM", false)]
     [InlineData("bob@EXAMPLE/COM", false)]
-    public void Sasl_entries_must_be_enabled_and_contain_a_principal_of_two_components(string id, bool isValid)
+    public void A_sasl_ACL_entry_is_valid_only_if_SASL_is_enabled_and_its_principal_is_well_formed(string id, bool isValid)
     {
         Assert.Empty(Fix([(31, "sasl", id)], FromLocalhost));
         Assert.Equal(isValid ? [(31, "sasl", id)] : [], Fix([(31, "sasl", id)], FromLocalhost, ReplicatedSettings.Sasl));
     }
 
     [Fact]
-    public void A_list_that_would_expand_beyond_the_limit_is_refused()
+    public void An_ACL_whose_auth_entries_expand_beyond_the_size_limit_is_rejected()
     {
         var identities = AclBytes.Identities(("digest", "bob:" + new string('x', 10_000)));
         var entries = Enumerable.Range(0, 200).Select(i => (i, (string?)"auth", (string?)"")).ToArray();
@@ -151,7 +151,7 @@ public class AclRulesTests
     }
 
     [Fact]
-    public void A_list_too_long_for_the_stack_is_processed_like_a_short_one()
+    public void An_ACL_too_long_for_a_stack_buffer_is_still_deduplicated_and_size_checked()
     {
         var entries = Enumerable.Range(0, 60_000).Select(i => (i, (string?)"digest", (string?)"a:b")).ToArray();
         Assert.Equal(40_000, Fix([.. entries[..40_000], .. entries[..5_000]], FromLocalhost).Length);
@@ -159,7 +159,7 @@ public class AclRulesTests
     }
 
     [Fact]
-    public void Lists_of_ordinary_length_are_processed_without_allocating()
+    public void Validating_an_ACL_of_ordinary_length_does_not_allocate()
     {
         var list = AclBytes.List([.. Enumerable.Range(0, 64).Select(i => (i, (string?)"auth", (string?)""))]);
         var arena = new Arena(1 << 16);

@@ -31,7 +31,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void A_refused_write_counts_as_applied()
+    public void A_rejected_write_consumes_its_sequence_number()
     {
         var session = _driver.OpenSession();
         Assert.Equal(ErrorCode.NoNode, _driver.Create(session, 1, "/none/a").Error);
@@ -39,7 +39,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void A_write_of_an_older_attachment_fails_with_SessionMoved_and_takes_a_zxid()
+    public void A_write_from_a_previous_connection_fails_with_SessionMoved_and_consumes_a_zxid()
     {
         var session = _driver.OpenSession();
         Assert.Equal(2u, _driver.MemberProposal(CommandKind.Attach, session, default).Attachment);
@@ -50,7 +50,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void A_write_of_an_ended_session_fails_with_SessionExpired()
+    public void A_write_from_an_expired_session_fails_with_SessionExpired()
     {
         var session = _driver.OpenSession();
         _driver.Apply(new() { Kind = CommandKind.ExpireSession, Session = session });
@@ -68,7 +68,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void A_restarted_member_counts_from_one_again_and_its_older_proposals_are_ignored()
+    public void A_restarted_member_numbers_its_proposals_from_one_and_proposals_from_before_the_restart_are_ignored()
     {
         _driver.MemberProposal(CommandKind.CreateSession, default, 1, number: 1, new(77, 1));
         Assert.Equal(ApplyStatus.Applied, _driver.MemberProposal(CommandKind.CreateSession, default, 1, number: 1, new(77, 2)).Status);
@@ -76,7 +76,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void A_wrong_password_attaches_nothing_and_takes_no_zxid()
+    public void Resuming_a_session_with_a_wrong_password_fails_without_consuming_a_zxid()
     {
         var session = _driver.OpenSession(password: 42);
         var before = (_driver.Machine.Zxid, _driver.Machine.Sessions.Digest);
@@ -107,7 +107,7 @@ public class ApplyRuleTests
     }
 
     [Fact]
-    public void Limits_that_change_outcomes_come_from_the_log()
+    public void Session_and_ephemeral_limits_set_by_a_log_entry_are_enforced()
     {
         var driver = new MachineDriver(new() { Sessions = 1, EphemeralsPerSession = 1 });
         var session = driver.OpenSession();
@@ -121,7 +121,7 @@ public class ApplyRuleTests
     /// were later skipped.
     /// </summary>
     [Fact]
-    public void A_write_from_a_previous_connection_is_not_the_next_write()
+    public void IsNextWrite_is_false_for_a_write_from_a_previous_connection()
     {
         var session = _driver.OpenSession();
         _driver.MemberProposal(CommandKind.Attach, session, password: default);

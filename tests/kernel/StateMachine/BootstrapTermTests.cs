@@ -12,7 +12,7 @@ public sealed class BootstrapTermTests
     private static readonly DateTimeOffset Begin = new(2026, 7, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void The_term_follows_from_the_wall_clock()
+    public void The_bootstrap_term_is_derived_from_the_wall_clock()
     {
         Assert.Equal(new(0), At(Begin.AddYears(-3)));
         Assert.Equal(new(43_200), At(Begin.AddDays(1)));
@@ -20,7 +20,7 @@ public sealed class BootstrapTermTests
     }
 
     [Fact]
-    public void After_a_century_and_with_any_wrong_clock_half_a_billion_elections_are_left()
+    public void The_bootstrap_term_leaves_room_for_half_a_billion_elections_whatever_the_clock_shows()
     {
         Assert.True(At(Begin.AddYears(100)).Value < int.MaxValue - 500_000_000);
         Assert.Equal(At(DateTimeOffset.MaxValue), At(Begin.AddYears(200)));
@@ -32,7 +32,7 @@ public sealed class BootstrapTermTests
         Assert.Equal(new(50_000), At(Begin.AddDays(1), least: 50_000));
 
     [Fact]
-    public void Two_ensembles_with_the_same_term_have_different_zxids()
+    public void Two_clusters_bootstrapped_in_the_same_term_start_at_different_zxids()
     {
         var first = Begin.AddDays(1).AddMilliseconds(100);
         Assert.Equal(At(first), At(first.AddMilliseconds(1500)));

@@ -8,7 +8,7 @@ namespace Quorate.Tests.StateMachine;
 public class SessionsTests
 {
     [Fact]
-    public void The_table_agrees_with_a_dictionary()
+    public void The_session_table_agrees_with_a_dictionary_under_random_operations()
     {
         Gen.Select(Gen.Int[0, 2], Gen.Long[1, 40]).Array[0, 200].Sample(steps =>
         {
@@ -32,7 +32,7 @@ public class SessionsTests
     }
 
     [Fact]
-    public void A_session_is_loaded_from_a_snapshot_with_its_postponements()
+    public void A_snapshot_preserves_how_often_the_expiry_of_a_session_was_postponed()
     {
         var (driver, snapshot, loaded) = (new MachineDriver(), new RecordList(), new Machine(hashKey: 1));
         var session = driver.OpenSession();

@@ -108,7 +108,7 @@ public class StorageLifetimeProperty
     }
 
     [Fact]
-    public void After_any_faults_all_flushed_records_are_recovered_and_none_is_invented()
+    public void After_random_crashes_recovery_returns_all_flushed_entries_and_only_entries_that_were_appended()
     {
         var segments = Gen.OneOf(Gen.Const(8280L), Gen.Const(10096L), Gen.Const(1L << 20));
         Gen.Select(segments, Gen.ULong, GenDeed.Array[1, 40]).Sample((segmentBytes, seed, operations) =>

@@ -23,7 +23,7 @@ public sealed class KernelTranscriptTests
 
     [Theory]
     [MemberData(nameof(TranscriptFiles.Expected), MemberType = typeof(TranscriptFiles))]
-    public void In_virtual_time_the_kernel_answers_like_ZooKeeper(string scenario)
+    public void The_in_process_server_reproduces_the_recorded_ZooKeeper_replies(string scenario)
     {
         using var target = new MemoryTarget(Recorded);
         Assert.Null(new Replayer(target).Replay(TranscriptFiles.Load(scenario)));

@@ -27,14 +27,14 @@ public sealed class ReplayerTests
 
     [Theory]
     [MemberData(nameof(TranscriptFiles.Recorded), MemberType = typeof(TranscriptFiles))]
-    public void A_server_that_answers_as_recorded_passes(string scenario)
+    public void The_replayer_accepts_a_server_that_replies_exactly_as_recorded(string scenario)
     {
         var transcript = TranscriptFiles.Load(scenario);
         Assert.Null(new Replayer(new RecordedTarget(transcript)).Replay(transcript));
     }
 
     [Fact]
-    public void Every_flipped_byte_outside_the_masks_is_reported() => Flips.Sample(flip =>
+    public void The_replayer_reports_any_altered_byte_outside_the_fields_that_vary_between_runs() => Flips.Sample(flip =>
     {
         var transcript = TranscriptFiles.Load(flip.Place.Scenario);
         var mangled = With(transcript, flip.Place, bytes => bytes[flip.Place.Offset] ^= flip.Change);
@@ -45,7 +45,7 @@ public sealed class ReplayerTests
     [InlineData("S0", "create_ephemeral")]
     [InlineData("Z+3", "create_basic")]
     [InlineData("T(Z+3)", "create_basic")]
-    public void A_value_that_contradicts_its_symbol_is_reported(string symbol, string scenario)
+    public void The_replayer_reports_an_inconsistent_session_id_zxid_or_timestamp(string symbol, string scenario)
     {
         var transcript = TranscriptFiles.Load(scenario);
         // Alter the placeholder's last occurrence. The first one may bind its value, in which case any value is accepted there.

@@ -21,7 +21,7 @@ public class AclTableTests
     }
 
     [Fact]
-    public void Equal_lists_share_an_id()
+    public void Equal_ACLs_are_interned_under_the_same_id()
     {
         var id = _table.Intern(AclLists.Read(AclLists.Bob));
         Assert.NotEqual(AclTable.OpenToAll, id);
@@ -31,7 +31,7 @@ public class AclTableTests
     }
 
     [Fact]
-    public void A_list_without_references_is_readable_until_the_sweep_and_deleted_by_it()
+    public void An_unreferenced_ACL_stays_readable_until_Sweep_frees_it()
     {
         var before = _blobs.Bytes;
         var id = _table.Intern(AclLists.Read(AclLists.Bob));
@@ -43,7 +43,7 @@ public class AclTableTests
     }
 
     [Fact]
-    public void A_list_that_is_used_again_before_the_sweep_survives_it()
+    public void A_released_ACL_that_is_interned_again_is_not_freed_by_Sweep()
     {
         var id = _table.Intern(AclLists.Read(AclLists.Bob));
         _table.Release(id);
@@ -55,14 +55,14 @@ public class AclTableTests
     }
 
     [Fact]
-    public void A_null_list_stays_null()
+    public void An_interned_null_ACL_is_read_back_as_null()
     {
         Assert.True(_table[_table.Intern(AclLists.Read([0xff, 0xff, 0xff, 0xff]))].IsNull);
         Assert.True(_table[_table.Intern(default)].IsNull);
     }
 
     [Fact]
-    public void Releasing_a_list_without_references_is_an_error()
+    public void Releasing_an_unreferenced_ACL_throws()
     {
         var id = _table.Intern(AclLists.Read(AclLists.Bob));
         _table.Release(id);
@@ -70,7 +70,7 @@ public class AclTableTests
     }
 
     [Fact]
-    public void Many_lists_are_all_found_again()
+    public void Thousands_of_interned_ACLs_keep_distinct_and_stable_ids()
     {
         var ids = Enumerable.Range(0, 3000).Select(i => _table.Intern(AclLists.Read(AclLists.Encode((i, "ip", "1.2.3.4"))))).ToList();
         Assert.Equal(3000, ids.Distinct().Count());
@@ -79,7 +79,7 @@ public class AclTableTests
     }
 
     [Fact]
-    public void The_index_of_a_long_list_is_released_with_the_list()
+    public void Freeing_a_long_ACL_also_frees_its_lookup_index()
     {
         var id = _table.Intern(AclLists.Read(AclLists.Encode([.. Enumerable.Range(0, 200).Select(i => (31, "digest", $"user{i}:x"))])));
         var withoutIndex = _table.RetainedBytes - _table.IndexOf(id).RetainedBytes;

@@ -10,7 +10,7 @@ public class BlobTests
         Gen.OneOf(Gen.Int[64, 300], Gen.Int[300, 16_384], Gen.Int[16_384, 140_000], Gen.Int[140_000, 1 << 20]);
 
     [Fact]
-    public void Stored_data_can_be_read_until_it_is_freed() =>
+    public void A_stored_blob_can_be_read_until_it_is_freed() =>
         Gen.Select(Gen.Int[0, 3], Gen.OneOf(Gen.Int[0, 300], Gen.Int[0, 20_000]), Gen.Int[0, 999]).Array[1, 400].Sample(steps =>
         {
             var (blobs, model) = (new Blobs(), new List<(Blob Blob, byte[] Bytes)>());
@@ -40,7 +40,7 @@ public class BlobTests
         });
 
     [Fact]
-    public void Null_differs_from_empty_and_neither_takes_memory()
+    public void Null_and_empty_blobs_are_distinct_and_take_no_memory()
     {
         var blobs = new Blobs();
         var (none, empty) = (blobs.Store(0, default, isNull: true), blobs.Store(0, default));
@@ -69,7 +69,7 @@ public class BlobTests
     }
 
     [Fact]
-    public void Compaction_keeps_the_bytes_and_leaves_few_blocks_free() =>
+    public void Blob_compaction_preserves_contents_and_releases_most_unused_memory() =>
         Gen.Select(Lengths, Gen.Int[2, 2000]).Array[2, 6].Sample(waves =>
         {
             var (blobs, owners) = (new Blobs(), new Owners());
@@ -111,7 +111,7 @@ public class BlobTests
     }
 
     [Fact]
-    public void A_value_that_grows_through_all_size_classes_leaves_only_the_spare_bytes()
+    public void Retained_memory_stays_bounded_while_a_blob_grows_through_all_size_classes()
     {
         var blobs = new Blobs();
         var bytes = new byte[1 << 20];

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Trees;
 public class CursorProperties
 {
     [Fact]
-    public void A_snapshot_taken_during_changes_is_the_state_at_its_start() =>
+    public void A_snapshot_written_while_the_tree_changes_contains_the_state_from_when_it_began() =>
         Gen.Select(TreeOp.Gen.Array[0, 80], TreeOp.Gen.Array[0, 80], Gen.Int[1, 4], Gen.ULong).Sample((before, during, budget, seed) =>
         {
             var (pair, random, sink) = (new TreePair(), new SeededRandom(seed), new RecordList());
@@ -38,7 +38,7 @@ public class CursorProperties
         }, iter: 300);
 
     [Fact]
-    public void A_loaded_tree_behaves_exactly_like_its_source() =>
+    public void A_tree_loaded_from_a_snapshot_behaves_exactly_like_the_original() =>
         Gen.Select(TreeOp.Gen.Array[0, 80], TreeOp.Gen.Array[0, 40], Gen.ULong).Sample((before, after, seed) =>
         {
             var pair = new TreePair();
@@ -59,7 +59,7 @@ public class CursorProperties
         });
 
     [Fact]
-    public void Advance_writes_no_more_znodes_than_its_budget()
+    public void A_snapshot_step_writes_no_more_znodes_than_its_budget()
     {
         var (tree, sink) = (new Tree(1), new RecordList());
         for (var i = 0; i < 100; i++)
@@ -70,7 +70,7 @@ public class CursorProperties
     }
 
     [Fact]
-    public void A_full_sink_pauses_the_snapshot_cursor_but_not_writes()
+    public void A_full_snapshot_buffer_pauses_the_snapshot_but_not_writes_to_the_tree()
     {
         var (tree, sink) = (new Tree(1), new RecordList { IsFull = true });
         tree.Create("/a", "old");
@@ -85,7 +85,7 @@ public class CursorProperties
     }
 
     [Fact]
-    public void Skipping_free_slots_counts_towards_the_budget_of_Advance()
+    public void Skipping_the_slots_of_deleted_znodes_counts_towards_the_budget_of_a_snapshot_step()
     {
         var (tree, sink) = (new Tree(1), new RecordList());
         for (var i = 0; i < 5000; i++)
@@ -101,7 +101,7 @@ public class CursorProperties
     }
 
     [Fact]
-    public void A_rolled_back_delete_of_an_unvisited_znode_is_written_once_and_keeps_its_slot()
+    public void A_znode_whose_deletion_is_rolled_back_during_a_snapshot_appears_in_the_snapshot_once()
     {
         var (tree, sink) = (new Tree(1), new RecordList());
         var slot = tree.Create("/a", "kept");
@@ -120,7 +120,7 @@ public class CursorProperties
     }
 
     [Fact]
-    public void An_acl_id_that_is_reused_during_the_snapshot_does_not_confuse_it()
+    public void A_snapshot_keeps_the_original_ACL_when_its_id_is_reused_during_the_snapshot()
     {
         var (tree, sink) = (new Tree(1), new RecordList());
         tree.Create("/a", acl: AclLists.Bob);

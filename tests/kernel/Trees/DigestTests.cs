@@ -9,12 +9,12 @@ namespace Quorate.Tests.Trees;
 public class DigestTests
 {
     [Fact]
-    public void A_hash_covers_words_of_eight_bytes_and_the_remaining_bytes() =>
+    public void Hash64_agrees_with_a_simple_reference_implementation() =>
         Gen.Select(Gen.Byte.Array[0, 100], Gen.ULong).Sample(static (bytes, key) =>
             Assert.Equal(Obvious(bytes, key), Hash64.Bytes(bytes, key)));
 
     [Fact]
-    public void Two_hashes_in_one_pass_equal_the_two_separate_ones() =>
+    public void Hashing_with_two_keys_in_one_pass_equals_hashing_with_each_key_separately() =>
         Gen.Select(Gen.Byte.Array[0, 100], Gen.ULong, Gen.ULong).Sample(static (bytes, first, second) =>
             Assert.Equal((Hash64.Bytes(bytes, first), Hash64.Bytes(bytes, second)), Hash64.Pair(bytes, first, second)));
 

@@ -66,10 +66,10 @@ public class PathTests
     [InlineData(new byte[] { 0x80 })]
     [InlineData(new byte[] { 0xed, 0xa0, 0x80 })]
     [InlineData(new byte[] { 0xf4, 0x90, 0x80, 0x80 })]
-    public void Malformed_bytes_make_a_path_invalid(byte[] name) => Assert.False(Paths.IsValid([.. "/v/"u8, .. name]));
+    public void A_path_with_malformed_UTF8_is_invalid(byte[] name) => Assert.False(Paths.IsValid([.. "/v/"u8, .. name]));
 
     [Fact]
-    public void Bytes_are_validated_like_the_decoded_text() =>
+    public void Path_validation_on_UTF8_bytes_agrees_with_validation_of_the_decoded_string() =>
         Gen.OneOf(Gen.Byte, Gen.OneOf<byte>(0x2F, 0x2E, 0x61, 0xC2, 0x9F, 0xEF, 0xBF, 0xA0, 0xEE, 0x80)).Array[0, 8].Sample(bytes =>
         {
             byte[] path = [(byte)'/', .. bytes];
@@ -84,7 +84,7 @@ public class PathTests
     [InlineData("", false)]
     [InlineData("v", false)]
     [InlineData("/v/a\0b", false)]
-    public void Create_first_checks_only_for_a_slash_and_a_nul(string path, bool may) =>
+    public void The_initial_path_check_of_create_only_requires_a_slash_and_forbids_NUL(string path, bool may) =>
         Assert.Equal(may, Paths.MayBeCreated(TreeExtensions.Bytes(path)));
 
     [Theory]
@@ -98,7 +98,7 @@ public class PathTests
     [InlineData("/zookeeper/config", false)]
     [InlineData("v", false)]
     [InlineData("/v/a\0", false)]
-    public void Delete_protects_the_system_znodes(string path, bool may) =>
+    public void System_znodes_and_malformed_paths_may_not_be_deleted(string path, bool may) =>
         Assert.Equal(may, Paths.MayBeDeleted(TreeExtensions.Bytes(path)));
 
     [Theory]
@@ -123,7 +123,7 @@ public class PathTests
     [InlineData(-123456789, "-123456789")]
     [InlineData(-1234567890, "-1234567890")]
     [InlineData(int.MinValue, "-2147483648")]
-    public void A_sequential_suffix_has_ten_characters_including_a_minus_sign(int number, string suffix)
+    public void A_sequential_suffix_is_zero_padded_to_ten_characters_including_any_minus_sign(int number, string suffix)
     {
         var arena = new Arena();
         Paths.AppendSuffix(arena, number);

@@ -21,7 +21,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void Usage_follows_creates_deletes_and_sets_without_changing_the_stat_of_its_znode()
+    public void Writes_update_the_quota_usage_without_changing_the_version_or_zxids_of_the_stats_znode()
     {
         _tree.Create(Limits, "count=2,bytes=4");
         _tree.Create(Stats, "count=99,bytes=99", zxid: 6, time: 60);
@@ -54,7 +54,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void Soft_limits_refuse_nothing()
+    public void A_soft_quota_never_rejects_a_write()
     {
         _tree.Create(Limits, "count=1,bytes=1");
         _tree.Create(Stats);
@@ -62,7 +62,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void A_hard_limit_is_checked_only_if_the_write_changes_that_usage()
+    public void An_exceeded_hard_byte_quota_still_allows_writes_that_do_not_change_the_size()
     {
         Hard(count: -1, bytes: 1);
         Assert.True(Allows("/v/q", 0, 0));
@@ -71,7 +71,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void Only_the_nearest_quota_applies()
+    public void Only_the_quota_of_the_nearest_ancestor_applies()
     {
         Hard(count: 2, bytes: -1);
         _tree.Create("/v/q/a");
@@ -98,14 +98,14 @@ public class QuotaTests
     }
 
     [Fact]
-    public void A_quota_without_stats_refuses_nothing()
+    public void A_quota_without_a_stats_znode_is_not_enforced()
     {
         _tree.Create(Limits, "countHardLimit=0");
         Assert.True(Allows("/v/q/a", 1, 1));
     }
 
     [Fact]
-    public void Operations_of_a_transaction_may_exceed_a_quota_together_but_the_next_transaction_may_not()
+    public void Operations_in_a_transaction_are_checked_against_the_quota_usage_from_before_the_transaction()
     {
         Hard(count: 2, bytes: -1);
         _tree.Begin();
@@ -119,7 +119,7 @@ public class QuotaTests
     }
 
     [Fact]
-    public void A_transaction_is_checked_by_the_limits_before_it_even_if_it_changes_them()
+    public void A_quota_change_inside_a_transaction_takes_effect_only_after_the_commit()
     {
         Hard(count: 1, bytes: -1);
         _tree.Begin();

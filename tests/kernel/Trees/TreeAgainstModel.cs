@@ -19,7 +19,7 @@ public class TreeAgainstModel
         });
 
     [Fact]
-    public void A_long_run_leaks_nothing() =>
+    public void The_tree_leaks_no_storage_over_thousands_of_random_operations() =>
         TreeOp.Gen.Array[1500, 2000].Sample(ops =>
         {
             var pair = new TreePair();
@@ -49,7 +49,7 @@ public class TreeAgainstModel
         });
 
     [Fact]
-    public void Equal_histories_have_equal_digests_with_any_hash_key() =>
+    public void The_tree_digest_does_not_depend_on_the_hash_table_key() =>
         TreeOp.Gen.Array[1, 80].Sample(ops =>
         {
             var (a, b) = (new TreePair(), new TreePair(hashKey: 99));

@@ -39,7 +39,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void Stats_change_as_in_ZooKeeper()
+    public void Writes_update_the_Stat_fields_as_in_ZooKeeper()
     {
         var p = _tree.Create("/p", "x", zxid: 2, time: 20);
         _tree.Create("/p/a", zxid: 3, time: 30);
@@ -58,7 +58,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void Owners_of_containers_and_ttl_znodes_are_not_shown()
+    public void The_Stat_of_a_container_or_TTL_znode_shows_no_ephemeral_owner()
     {
         var container = _tree.Create("/c", owner: EphemeralType.Container);
         var ttl = _tree.Create("/t", owner: EphemeralType.Ttl(86_400_000));
@@ -75,7 +75,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void Versions_wrap_and_the_counter_of_children_stops_at_its_maximum()
+    public void Data_and_ACL_versions_wrap_around_but_the_count_of_created_children_saturates()
     {
         var record = new RecordList();
         _tree.BeginSnapshot(record);
@@ -96,7 +96,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void Children_and_ephemerals_keep_the_order_of_their_creation_through_a_rollback()
+    public void A_rollback_preserves_the_creation_order_of_children_and_ephemerals()
     {
         foreach (var name in (string[])["c", "a", "d", "b"])
             _tree.Create("/" + name, owner: 5);
@@ -128,7 +128,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void Null_data_and_empty_data_differ_also_in_the_digest()
+    public void Null_and_empty_znode_data_give_different_tree_digests()
     {
         var (none, empty) = (new Tree(1), new Tree(1));
         var slot = none.Create(Tree.Root, "/a"u8, default, dataIsNull: true, AclTable.OpenToAll, owner: 0, new(1), 0);
@@ -164,7 +164,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void A_znode_takes_112_bytes_in_its_slot() => Assert.Equal(112, Unsafe.SizeOf<Znode>());
+    public void The_Znode_struct_is_112_bytes() => Assert.Equal(112, Unsafe.SizeOf<Znode>());
 
     [Fact]
     public void A_znode_of_ordinary_size_takes_less_than_300_bytes_in_all()
@@ -184,7 +184,7 @@ public class TreeTests
     }
 
     [Fact]
-    public void A_steady_load_allocates_nothing()
+    public void Tree_operations_allocate_nothing_after_warm_up()
     {
         for (var i = 0; i < 1000; i++)
             _tree.Create($"/n{i}", "12345678", owner: i % 7, acl: AclLists.All[i % 4]);

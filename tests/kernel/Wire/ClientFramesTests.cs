@@ -47,7 +47,7 @@ public class ClientFramesTests
 
     [Theory]
     [MemberData(nameof(EachReply))]
-    public void A_complete_reply_is_read_and_a_truncated_one_never(int which)
+    public void A_complete_reply_is_decoded_and_a_truncated_one_is_rejected(int which)
     {
         var (name, body, reads) = Replies[which];
         var reader = new JuteReader(body);
@@ -75,7 +75,7 @@ public class ClientFramesTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_connect_response_is_read_with_and_without_its_last_byte_and_never_when_truncated(bool withReadOnly)
+    public void A_connect_response_is_decoded_with_or_without_the_readOnly_flag_and_rejected_if_truncated(bool withReadOnly)
     {
         var frame =
             Bytes(w => ConnectResponse.WriteGranted(w, ProtocolVersion.ConfirmedPongs, 9000, new(5), Password, withReadOnly)).AsSpan(4);
@@ -90,7 +90,7 @@ public class ClientFramesTests
     }
 
     [Fact]
-    public void A_session_password_of_another_length_is_refused()
+    public void A_connect_response_with_a_password_of_the_wrong_length_is_rejected()
     {
         var frame = Bytes(w => { w.Int(0); w.Int(9000); w.Long(5); w.Buffer(new byte[15]); });
         Assert.False(ConnectResponseView.TryRead(frame, out _));
@@ -120,7 +120,7 @@ public class ClientFramesTests
     }
 
     [Fact]
-    public void Results_of_a_multi_end_at_the_terminator_and_fail_without_one()
+    public void A_multi_reply_is_decoded_up_to_its_terminator_and_rejected_without_one()
     {
         var whole = Bytes(w =>
         {

@@ -119,7 +119,7 @@ public class CodecTests
     [Theory]
     [InlineData(3)]
     [InlineData(int.MaxValue)]
-    public void A_count_beyond_the_record_fails_when_the_bytes_run_out(int count)
+    public void An_ACL_that_declares_more_entries_than_it_contains_fails_to_decode(int count)
     {
         var reader = new JuteReader(Bytes(w =>
         {
@@ -133,7 +133,7 @@ public class CodecTests
     }
 
     [Fact]
-    public void Access_lists_survive_a_round_trip() => Gen.Select(Gen.Int, Buffers, Buffers).Array[0, 6].Sample(entries =>
+    public void ACLs_survive_a_round_trip() => Gen.Select(Gen.Int, Buffers, Buffers).Array[0, 6].Sample(entries =>
     {
         var bytes = Bytes(w =>
         {
@@ -174,7 +174,7 @@ public class CodecTests
     [InlineData("/é中", "2fc3a9e4b8ad")]
     [InlineData("/\U0001f600", "2feda0bdedb880")]
     [InlineData("", "")]
-    public void Echoed_text_is_encoded_by_UTF16_units(string text, string hex) =>
+    public void Text_echoed_to_a_client_encodes_each_UTF16_surrogate_separately(string text, string hex) =>
         Assert.Equal(Convert.FromHexString(hex), Bytes(w => EchoedText.Write(w, Encoding.UTF8.GetBytes(text), false))[4..]);
 
     [Theory]
@@ -189,7 +189,7 @@ public class CodecTests
     }
 
     [Fact]
-    public void A_null_text_stays_null() => Assert.Equal([0xff, 0xff, 0xff, 0xff], Bytes(w => EchoedText.Write(w, default, true)));
+    public void A_null_string_is_echoed_as_null() => Assert.Equal([0xff, 0xff, 0xff, 0xff], Bytes(w => EchoedText.Write(w, default, true)));
 
     private sealed class BufferComparer : IEqualityComparer<(bool IsNull, byte[] Bytes)>
     {

@@ -10,7 +10,7 @@ public class FrameSplitterTests
     private const int Max = 1000;
 
     [Fact]
-    public void Frames_are_found_whole_however_the_stream_is_divided() => Gen.Select(
+    public void Frames_are_reassembled_however_the_byte_stream_is_fragmented() => Gen.Select(
         Gen.Byte.Array[1, Max].Array[1, 8], Gen.Int[1, 400].Array[1, 50]).Sample((frames, cuts) =>
         {
             byte[] stream = [.. frames.SelectMany(Framed)];
@@ -35,7 +35,7 @@ public class FrameSplitterTests
     [InlineData(0)]
     [InlineData(Max + 1)]
     [InlineData(int.MaxValue)]
-    public void An_invalid_length_is_refused_before_any_payload(int length)
+    public void An_invalid_frame_length_is_rejected_without_waiting_for_the_payload(int length)
     {
         var splitter = new FrameSplitter(Max);
         var bytes = new byte[4];
@@ -46,7 +46,7 @@ public class FrameSplitterTests
     }
 
     [Fact]
-    public void A_frame_of_exactly_the_limit_is_accepted()
+    public void A_frame_of_exactly_the_maximum_size_is_accepted()
     {
         var splitter = new FrameSplitter(Max);
         Assert.Equal(FrameKind.Frame, splitter.Next(Framed(new byte[Max]), out _, out var length, out var consumed));
@@ -58,7 +58,7 @@ public class FrameSplitterTests
     [InlineData("mntr", 4)]
     [InlineData("hash", 4)]
     [InlineData("stmk12345678", 12)]
-    public void A_four_letter_word_may_replace_the_first_frame(string text, int length)
+    public void A_four_letter_word_is_recognized_at_the_start_of_a_connection(string text, int length)
     {
         var splitter = new FrameSplitter(Max);
         Assert.Equal(FrameKind.FourLetterWord,
@@ -69,7 +69,7 @@ public class FrameSplitterTests
     [Theory]
     [InlineData("ruo")]
     [InlineData("stmk1234567")]
-    public void An_incomplete_word_needs_more_bytes(string text) =>
+    public void The_splitter_waits_for_the_rest_of_an_incomplete_four_letter_word(string text) =>
         Assert.Equal(FrameKind.NeedMore, new FrameSplitter(Max).Next(Encoding.ASCII.GetBytes(text), out _, out _, out _));
 
     [Fact]

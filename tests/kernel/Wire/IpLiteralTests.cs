@@ -18,11 +18,11 @@ public class IpLiteralTests
     private static readonly Gen<IPAddress> GenAny = Gen.OneOf(GenV4, GenV6, GenV4.Select(address => address.MapToIPv6()));
 
     [Fact]
-    public void Every_text_that_the_framework_writes_is_parsed_to_the_same_address() =>
+    public void The_output_of_IPAddress_ToString_is_parsed_back_to_the_same_address() =>
         GenAny.Sample(address => Assert.Equal(Expected(address), Read(address.ToString())));
 
     [Fact]
-    public void Every_text_of_eight_plain_groups_is_parsed_to_the_same_address() =>
+    public void An_unabbreviated_IPv6_address_is_parsed_correctly() =>
         GenV6.Sample(address =>
         {
             var groups = address.GetAddressBytes().Chunk(2).Select(pair => $"{pair[0] << 8 | pair[1]:X}");
@@ -30,7 +30,7 @@ public class IpLiteralTests
         });
 
     [Fact]
-    public void Arbitrary_text_is_parsed_as_by_the_framework() =>
+    public void Any_text_accepted_as_an_IP_address_gives_the_same_address_as_IPAddress_TryParse() =>
         Gen.OneOf(Gen.Char["0123456789abcfF.:/% x"].Array[0, 24].Select(text => new string(text)), Mutilated).Sample(text =>
         {
             if (TryRead(text) is not { } bits || LeadingZeros(text))

@@ -10,7 +10,7 @@ public class OperationTableTests
     public static TheoryData<OpCode> Requests => [.. Enum.GetValues<OpCode>().Except([OpCode.Notification, OpCode.Error])];
 
     [Theory, MemberData(nameof(Requests))]
-    public void Each_request_type_has_a_row(OpCode op)
+    public void The_operation_table_has_an_entry_for_every_request_type(OpCode op)
     {
         var row = Operations.Of(op);
         Assert.NotEqual("NA", Encoding.ASCII.GetString(row.ShortName));
@@ -23,7 +23,7 @@ public class OperationTableTests
     /// invariant check instead.
     /// </summary>
     [Theory, MemberData(nameof(Requests))]
-    public void Operations_of_a_multi_have_a_reader(OpCode op)
+    public void Every_operation_allowed_in_a_multi_has_a_decoder(OpCode op)
     {
         var reader = new JuteReader([]);
         Assert.Equal(OperationFault.Malformed, WriteRecords.Skip(op, ref reader));

@@ -30,7 +30,7 @@ public class CodecProperties
     }
 
     [Fact]
-    public void Any_changed_bit_of_a_record_header_is_noticed()
+    public void A_journal_record_header_with_any_flipped_bit_is_rejected()
     {
         var record = new byte[JournalRecord.HeaderBytes];
         JournalRecord.Write(record, new(new(1), new(2), new(3), new(4), 5, 0, 0, new(6)), []);
@@ -84,7 +84,7 @@ public class CodecProperties
     }
 
     [Fact]
-    public void Random_bytes_are_never_accepted()
+    public void No_storage_decoder_accepts_random_bytes()
     {
         Gen.Byte.Array[0, 600].Sample(bytes =>
         {
@@ -97,7 +97,7 @@ public class CodecProperties
     }
 
     [Fact]
-    public void The_chain_depends_on_every_part_of_every_entry()
+    public void The_chained_checksum_depends_on_the_previous_checksum_and_every_field_of_the_entry()
     {
         // Exclude time 0: it marks transactions imported from ZooKeeper, whose chain value depends on the index alone.
         var times = Gen.Long.Where(static time => time != 0);
@@ -120,7 +120,7 @@ public class CodecProperties
     }
 
     [Fact]
-    public void A_ticket_identifies_its_owner_and_is_never_reused()
+    public void A_disk_request_ticket_identifies_the_requesting_component_and_is_never_reused()
     {
         var tickets = new DiskTickets();
         var seen = new HashSet<ulong>();

@@ -87,7 +87,7 @@ public class JournalReaderTests
     }
 
     [Fact]
-    public void A_segment_that_needs_several_reads_returns_all_records_including_larger_ones()
+    public void A_segment_is_read_completely_even_if_it_or_one_of_its_records_exceeds_the_read_size()
     {
         var folder = StorageHarness.Founded(segmentBytes: 64 << 20);
         var bodies = Enumerable.Range(0, 12).Select(i => new string((char)('a' + i), i % 4 == 3 ? 3 << 20 : 400_000)).ToArray();
@@ -97,7 +97,7 @@ public class JournalReaderTests
     }
 
     [Fact]
-    public void Records_found_by_a_restart_can_be_read_with_those_that_follow()
+    public void The_journal_reader_returns_records_written_both_before_and_after_a_restart()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8704).Append(1, "a", new string('b', 500), "c").Settle().Restarted();
         folder.Append(2, "d").Settle();
@@ -105,7 +105,7 @@ public class JournalReaderTests
     }
 
     [Fact]
-    public void Only_flushed_records_are_read_and_those_that_did_not_fit_are_read_again()
+    public void The_journal_reader_returns_only_flushed_records_and_rereads_those_that_the_follower_did_not_accept()
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b", "c").Settle().Append(1, "d").Submit();
         folder.PerformOne();   // written, but not flushed
@@ -121,7 +121,7 @@ public class JournalReaderTests
     }
 
     [Fact]
-    public void A_segment_deleted_during_a_read_is_missing_and_not_corrupt()
+    public void A_segment_deleted_during_a_read_is_reported_as_gone_rather_than_corrupt()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280);
         folder.FlushEach(1, "a", "b", "c");
@@ -167,7 +167,7 @@ public class JournalReaderTests
     [Theory]
     [InlineData(DiskOutcome.Failed)]
     [InlineData(DiskOutcome.Missing)]
-    public void An_unreadable_or_truncated_segment_is_corrupt(DiskOutcome outcome)
+    public void An_unreadable_or_truncated_segment_is_reported_as_corrupt(DiskOutcome outcome)
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b").Settle();
         folder.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskRead ? outcome : DiskOutcome.Done;
@@ -237,7 +237,7 @@ public class JournalReaderTests
         (1, Gen.Const(Operation.Drop)), (6, Gen.Const(Operation.Read)), (1, Gen.Const(Operation.Restart))), Gen.Int[0, 900]);
 
     [Fact]
-    public void Several_readers_get_exactly_the_log_despite_concurrent_changes()
+    public void Concurrent_journal_readers_return_the_correct_entries_despite_appends_truncations_and_deletions()
     {
         Gen.Select(Gen.OneOf(Gen.Const(8280L), Gen.Const(10096L), Gen.Const(1L << 20)), Gen.ULong, GenDeed.Array[1, 60]).Sample(
             (segmentBytes, seed, operations) =>

@@ -36,7 +36,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_batch_that_does_not_fit_begins_the_next_segment()
+    public void A_batch_that_does_not_fit_in_the_current_segment_starts_a_new_segment()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8704).FlushEach(1, "a");
         folder.Append(1, new string('b', 200), new string('c', 200)).Settle();
@@ -52,7 +52,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void Segments_below_a_snapshot_are_deleted_whole()
+    public void Segments_fully_covered_by_a_snapshot_are_deleted()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8704);
         for (var i = 0; i < 12; i++)
@@ -96,7 +96,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void An_idle_journal_marks_its_last_batch_once()
+    public void An_idle_journal_writes_one_tail_mark_for_its_last_batch_and_then_stops_flushing()
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b").Settle();
         Assert.Equal(LogIndex.Zero, folder.Journal.Marked.Index);
@@ -114,7 +114,7 @@ public class JournalTests
 
     [Theory]
     [InlineData(0), InlineData(3)]
-    public void A_completed_flush_never_moves_the_tail_mark_deadline_earlier(int milliseconds)
+    public void Completing_a_flush_never_schedules_the_tail_mark_write_earlier(int milliseconds)
     {
         var folder = StorageHarness.Founded().FlushEach(1, "a").Append(1, "b");
         folder.Submit();
@@ -126,7 +126,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void No_tail_mark_deadline_remains_while_a_flush_hangs()
+    public void No_tail_mark_write_stays_scheduled_while_a_flush_hangs()
     {
         var folder = StorageHarness.Founded().FlushEach(1, "a").Append(1, "b");
         folder.Submit();
@@ -135,7 +135,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_batch_writes_no_flush_mark_that_the_tail_mark_already_covers()
+    public void A_batch_omits_its_flush_mark_if_the_tail_mark_already_records_the_flushed_position()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle();
         folder.Rest();
@@ -144,7 +144,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_busy_journal_spends_no_flush_on_marks()
+    public void A_busy_journal_issues_no_extra_flushes_for_flush_marks()
     {
         var folder = StorageHarness.Founded().FlushEach(1, "opens the segment");
         var before = folder.Disk.Flushes;
@@ -157,7 +157,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_pending_mark_does_not_delay_a_new_batch()
+    public void A_tail_mark_write_in_flight_does_not_delay_a_new_batch()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle();
         folder.Pass(Journal.IdleMarkDelay);
@@ -169,7 +169,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void Periodic_flush_marks_share_the_flush_of_a_batch()
+    public void Periodic_flush_marks_are_flushed_together_with_a_batch_of_records()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle();
         folder.Disk.Log.Clear();
@@ -185,7 +185,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_flush_pending_at_a_truncation_confirms_only_the_remaining_records()
+    public void A_flush_in_flight_during_a_truncation_does_not_report_truncated_records_as_flushed()
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b").Settle();
         var kept = folder.Last;
@@ -202,7 +202,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void Truncating_records_that_were_never_written_costs_nothing()
+    public void Truncating_records_that_were_never_written_does_not_start_a_new_segment()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Submit();
         var kept = folder.Last;

@@ -13,7 +13,7 @@ public class DataFolderReportTests
     }
 
     [Fact]
-    public void A_superblock_and_a_tail_mark_are_shown_slot_by_slot()
+    public void The_data_directory_report_shows_each_slot_of_the_superblock_and_the_tail_mark()
     {
         var folder = Filled();
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 8);
@@ -28,7 +28,7 @@ public class DataFolderReportTests
     }
 
     [Fact]
-    public void Every_record_of_a_segment_is_shown_and_corruption_is_named_by_its_offset()
+    public void The_segment_report_lists_every_record_and_the_offset_of_a_corrupt_one()
     {
         var folder = Filled();
         var file = folder.Disk[DiskFileKind.Journal, 1];
@@ -48,7 +48,7 @@ public class DataFolderReportTests
     }
 
     [Fact]
-    public void A_snapshot_is_shown_chunk_by_chunk()
+    public void The_snapshot_report_lists_each_chunk_and_whether_it_is_corrupt()
     {
         var folder = Filled();
         var file = folder.Disk[DiskFileKind.Snapshot, 1];
@@ -67,7 +67,7 @@ public class DataFolderReportTests
     }
 
     [Fact]
-    public void The_records_of_a_segment_that_an_installed_snapshot_replaced_are_superseded()
+    public void Records_replaced_by_an_installed_snapshot_are_classified_as_superseded()
     {
         var segment = DataFolderReport.Segment(1, StorageHarness.DiskId, Filled().Disk[DiskFileKind.Journal, 1]);
         var classifier = new JournalClassifier([segment], firstSegment: 2, namedSegment: 1, last: new(10), tornTail: null);

@@ -46,7 +46,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void A_truncated_journal_is_rejected_if_a_flush_mark_covers_the_cut_and_else_yields_its_prefix()
+    public void A_truncated_journal_file_fails_recovery_only_if_a_flush_mark_proves_that_entries_were_lost()
     {
         var (folder, bodies) = Written(1 << 20, [new([3, 90, 0], false), new([17, 200], true), new([5, 8, 300], false)]);
         var whole = folder.Disk[DiskFileKind.Journal, 1];
@@ -72,7 +72,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void After_the_last_batch_is_marked_every_truncation_is_noticed()
+    public void Recovery_detects_any_truncation_of_the_journal_file_once_the_tail_mark_is_written()
     {
         var (folder, bodies) = Written(1 << 20, [new([3, 90, 0], false), new([17, 200], true)]);
         var whole = folder.Disk[DiskFileKind.Journal, 1];
@@ -104,7 +104,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void A_corrupt_sector_loses_at_most_the_unmarked_tail_or_fails_recovery_naming_the_file()
+    public void A_corrupt_sector_either_fails_recovery_or_loses_only_entries_after_the_last_flush_mark()
     {
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, Gen.Bool).Sample((segmentBytes, batches, snapshotAt,
             restarts, hasOlder) =>
@@ -233,7 +233,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void Corrupt_sectors_never_produce_a_false_record_and_the_repair_target_survives_a_restart()
+    public void Recovery_from_several_corrupt_sectors_returns_no_wrong_entry_and_persists_its_repair_target()
     {
         var genFlips = Gen.Select(Gen.Int[0, 999], Gen.Int[0, 999]).Array[1, 5];
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, genFlips).Sample(
@@ -266,7 +266,7 @@ public class RecoveryProperties
     }
 
     [Fact]
-    public void Every_byte_of_the_journal_that_a_mark_covers_is_protected()
+    public void A_bit_flip_in_a_journal_covered_by_the_tail_mark_is_either_detected_or_harmless()
     {
         var (folder, bodies) = Written(1 << 20, [new([3, 90], false), new([17, 0], true)]);
         var last = Ends(bodies)[^1];

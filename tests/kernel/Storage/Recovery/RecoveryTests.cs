@@ -18,7 +18,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_member_recovers_its_state_at_every_start()
+    public void All_entries_are_recovered_after_each_of_several_restarts()
     {
         var folder = StorageHarness.Founded();
         var expected = new List<string>();
@@ -39,7 +39,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void No_entry_is_delivered_that_a_power_failure_could_still_remove()
+    public void Recovery_flushes_the_journal_before_replaying_its_entries()
     {
         var folder = StorageHarness.Founded().Append(1, "flushed").Settle().Append(1, "written").Submit();
         folder.PerformOne();
@@ -55,7 +55,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_preallocated_segment_ends_where_its_zeros_begin()
+    public void Recovery_ignores_the_trailing_zeros_of_a_preallocated_segment()
     {
         var folder = StorageHarness.Founded().Append(1, "a", "b").Rest();
         folder.Disk[DiskFileKind.Journal, 1] = [.. folder.Disk[DiskFileKind.Journal, 1], .. new byte[3 << 20]];
@@ -65,7 +65,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_journal_without_its_superblock_is_refused()
+    public void Recovery_fails_if_the_journal_exists_but_the_superblock_is_missing()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.Disk.Remove(DiskFileKind.Superblock);
@@ -117,7 +117,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_segment_of_another_member_is_refused()
+    public void Recovery_rejects_a_segment_written_by_another_member()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         var sector = new byte[SegmentHeader.Bytes];
@@ -143,7 +143,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void Data_that_a_later_segment_confirms_as_flushed_is_not_flushed_again()
+    public void Recovery_does_not_flush_older_segments_that_are_known_to_be_durable()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8704);
         for (var i = 0; i < 20; i++)
@@ -159,7 +159,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void Intact_records_after_the_gap_in_a_torn_batch_are_not_corruption()
+    public void A_hole_in_an_unflushed_batch_is_treated_as_a_torn_write_even_if_intact_records_follow()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.Append(1, new string('b', 600), new string('c', 600), new string('d', 600)).Submit().PerformOne();
@@ -175,7 +175,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_bad_sector_in_the_last_batch_before_an_idle_period_is_corruption()
+    public void A_bad_record_in_the_last_batch_is_reported_as_corruption_once_the_tail_mark_is_written()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "k").Rest();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
@@ -186,7 +186,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_bad_sector_before_the_last_batch_is_corruption_even_without_a_mark()
+    public void A_bad_record_before_the_last_batch_is_reported_as_corruption_even_without_a_tail_mark()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Settle();
         Assert.Equal(LogPosition.Start, folder.Journal.Marked);
@@ -208,7 +208,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_single_server_without_a_readable_mark_refuses_to_start()
+    public void A_standalone_server_refuses_to_start_if_its_tail_mark_is_missing_or_corrupt()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest().Append(1, "b").Rest();
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);
@@ -228,7 +228,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void A_busy_server_that_has_lost_its_newest_segment_refuses_to_start()
+    public void A_server_that_lost_its_newest_segment_refuses_to_start_even_if_it_was_never_idle()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b");
         folder.Disk.Remove(DiskFileKind.Journal, 2);
@@ -239,7 +239,7 @@ public class RecoveryTests
     }
 
     [Theory, InlineData(0), InlineData(SegmentHeader.Bytes)]
-    public void A_newest_segment_that_was_zeroed_is_not_taken_for_an_empty_one(int from)
+    public void A_zeroed_newest_segment_is_reported_as_corrupt_rather_than_empty(int from)
     {
         var folder = StorageHarness.Founded().FlushEach(1, "a");
         folder.Disk[DiskFileKind.Journal, 1].AsSpan(from).Clear();
@@ -249,7 +249,7 @@ public class RecoveryTests
     }
 
     [Theory, InlineData(0), InlineData(SegmentHeader.PageBytes)]
-    public void A_corrupt_copy_of_a_header_is_logged(int offset)
+    public void Recovery_succeeds_with_a_warning_if_one_copy_of_a_segment_header_is_corrupt(int offset)
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b", "c");
         folder.Disk[DiskFileKind.Journal, 2][offset] ^= 1;
@@ -278,7 +278,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void The_superblock_names_the_first_valid_segment_after_an_install()
+    public void Recovery_discards_segments_that_predate_an_installed_snapshot()
     {
         var ours = StorageHarness.Founded().Append(4, "a", "b", "c", "d").Rest();
         var theirs = StorageHarness.Founded().Append(4, "a").Append(5, "B", "C");
@@ -300,7 +300,7 @@ public class RecoveryTests
 
     [Theory]
     [InlineData(0, 4), InlineData(1, 5)]
-    public void A_corrupt_record_that_the_snapshot_includes_is_logged_if_its_segment_is_needed(int record, int entry)
+    public void Recovery_only_warns_about_a_corrupt_record_that_the_snapshot_already_covers(int record, int entry)
     {
         const ulong segment = 2;
         var folder = StorageHarness.Founded(SegmentHeader.RecordsAt + 3 * OneRecord).FlushEach(1, "a");
@@ -363,7 +363,7 @@ public class RecoveryTests
 
     [Theory]
     [InlineData(3, 0), InlineData(3, SegmentHeader.RecordsAt), InlineData(4, 0), InlineData(4, SegmentHeader.RecordsAt)]
-    public void An_unreadable_segment_with_entries_after_the_snapshot_stops_the_start(ulong segment, long offset)
+    public void An_unreadable_segment_with_entries_after_the_snapshot_aborts_startup(ulong segment, long offset)
     {
         var disk = WithTwoSnapshots().Disk;
         var before = disk.Contents();
@@ -375,7 +375,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void An_old_segment_with_an_unreadable_header_is_kept_for_the_older_snapshot()
+    public void An_old_segment_with_an_unreadable_header_is_not_deleted_while_the_fallback_snapshot_needs_it()
     {
         var folder = WithTwoSnapshots();
         folder.Disk.OutcomeOf = static effect => IsRead(effect, segment: 2, offset: 0) ? DiskOutcome.Failed : DiskOutcome.Done;
@@ -395,7 +395,7 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void The_largest_commit_hint_is_recovered()
+    public void Recovery_returns_the_highest_commit_index_stored_in_the_journal()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Settle();
         Assert.Equal(new(2), folder.Restarted().Recovery.Folder!.Commit);

@@ -41,7 +41,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void Corruption_keeps_the_intact_prefix_and_the_position_that_was_flushed()
+    public void A_corrupt_member_keeps_its_intact_log_prefix_and_makes_its_last_flushed_entry_the_repair_target()
     {
         var folder = TenEntries();
         Rot(folder, 5);
@@ -55,7 +55,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_lost_newest_segment_leaves_an_unknown_target_and_is_reported_once()
+    public void Losing_the_newest_segment_makes_the_repair_target_unknown_and_is_reported_only_at_the_first_restart()
     {
         var folder = TenEntries(segmentBytes: 8280);
         folder.Disk.Remove(DiskFileKind.Journal, 10);
@@ -70,7 +70,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_restarted_member_continues_its_repair_until_it_reaches_the_target()
+    public void The_repair_target_persists_across_restarts_until_the_log_reaches_it()
     {
         var folder = TenEntries();
         var mark = folder.Last;
@@ -93,7 +93,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void An_entry_of_a_later_term_shows_that_the_target_was_never_committed()
+    public void An_entry_from_a_later_term_than_the_repair_target_ends_the_repair()
     {
         var folder = TenEntries();
         Rot(folder, 5);
@@ -122,7 +122,7 @@ public class RepairTargetTests
     /// what was flushed, and must not lower the repair target.
     /// </summary>
     [Fact]
-    public void A_restart_before_the_repair_keeps_the_target()
+    public void A_second_restart_with_the_same_corruption_keeps_the_repair_target()
     {
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Rest();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record
@@ -132,7 +132,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void Corrupt_entries_of_a_later_term_replace_an_earlier_repair_target()
+    public void Corruption_of_entries_from_a_later_term_advances_the_repair_target()
     {
         var folder = TenEntries();
         Rot(folder, 2);
@@ -146,7 +146,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void Intact_records_of_a_torn_batch_after_the_corruption_are_not_part_of_the_target()
+    public void The_repair_target_excludes_intact_records_that_follow_the_hole_in_a_torn_batch()
     {
         var folder = TenEntries();
         var mark = folder.Last;
@@ -177,7 +177,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void Repeated_corruption_keeps_the_later_target()
+    public void A_second_corruption_during_a_repair_keeps_the_later_of_the_two_repair_targets()
     {
         var folder = TenEntries();
         Rot(folder, 8);
@@ -264,7 +264,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void An_older_snapshot_with_a_gap_before_the_journal_is_kept_and_the_member_needs_repair()
+    public void Falling_back_to_an_older_snapshot_sets_a_repair_target_if_entries_after_it_are_missing()
     {
         var folder = Founded(segmentBytes: 8280);
         folder.FlushEach(1, "a", "b");
@@ -283,7 +283,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void Two_bad_superblock_slots_are_refused_in_an_ensemble_too()
+    public void A_cluster_member_refuses_to_start_if_both_superblock_slots_are_corrupt()
     {
         var folder = TenEntries();
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 0);

@@ -48,7 +48,7 @@ public class SetAsideTests
 
     [Theory]
     [InlineData(DiskOutcome.Failed), InlineData(DiskOutcome.Missing)]
-    public void Any_failed_required_read_aborts_startup_and_changes_no_file(DiskOutcome outcome)
+    public void A_read_error_in_any_required_file_aborts_startup_and_changes_no_file(DiskOutcome outcome)
     {
         var folder = Started(WithCorruptSnapshot(), RecoveryResult.Corrupt).Append(4, "a", "b").Rest();
         folder.TakeSnapshot(1, "state of two");
@@ -68,7 +68,7 @@ public class SetAsideTests
     }
 
     [Fact]
-    public void The_whole_data_directory_is_set_aside_even_if_a_crash_interrupts_startup()
+    public void A_corrupt_data_directory_is_copied_completely_before_repair_even_if_a_crash_interrupts_startup()
     {
         for (var requests = 0; requests < 40; requests++)
         {
@@ -93,7 +93,7 @@ public class SetAsideTests
     }
 
     [Fact]
-    public void The_copy_is_deleted_when_its_last_entry_is_applied_and_flushed_again()
+    public void The_set_aside_copy_is_deleted_once_the_repaired_member_has_applied_and_flushed_all_its_entries()
     {
         var folder = WithCorruptSnapshot();
         Started(folder, RecoveryResult.Corrupt);
@@ -115,7 +115,7 @@ public class SetAsideTests
     }
 
     [Fact]
-    public void Only_the_operator_deletes_a_copy_whose_manifest_is_corrupt()
+    public void A_set_aside_copy_with_a_corrupt_manifest_is_never_deleted_automatically()
     {
         var folder = WithCorruptSnapshot();
         Started(folder, RecoveryResult.Corrupt).Disk.Flip(DiskFileKind.SetAsideManifest, 0, 0);
@@ -125,7 +125,7 @@ public class SetAsideTests
     }
 
     [Fact]
-    public void Corruption_during_the_repair_adds_to_the_copy_and_replaces_nothing()
+    public void A_second_corruption_during_a_repair_adds_files_to_the_set_aside_copy_without_overwriting_any()
     {
         var folder = TenEntries(segmentBytes: 8280);
         Rot(folder, 1, segment: 5);

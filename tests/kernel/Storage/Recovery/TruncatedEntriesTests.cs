@@ -24,7 +24,7 @@ public class TruncatedEntriesTests
         static (truncated, lengths, isIdleAfter, hasSnapshot) => new Batch(truncated, lengths, isIdleAfter, hasSnapshot));
 
     [Fact]
-    public void No_corruption_lets_a_member_forget_an_entry_covered_by_an_intact_flush_mark()
+    public void Despite_corruption_an_entry_with_an_intact_flush_mark_is_recovered_or_covered_by_the_repair_target()
     {
         Gen.Select(GenSegmentBytes, GenBatch.Array[2, 6], Gen.Int[0, 999].Array[2, 6], GenSeldom).Sample((segmentBytes, batches, picks,
             losesFile) =>

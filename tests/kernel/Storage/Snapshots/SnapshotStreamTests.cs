@@ -111,7 +111,7 @@ public class SnapshotStreamTests
     [InlineData(1000)]
     [InlineData(300_000)]
     [InlineData(2 << 20)]
-    public void A_snapshot_arrives_complete_in_portions_of_any_size_and_a_restart_finds_it(int length)
+    public void A_snapshot_sent_in_pieces_of_any_size_is_received_completely_and_survives_a_restart(int length)
     {
         var transfer = new Transfer(length < 1000 ? Records[..20] : [.. Records, new string('L', 3 << 20), "last"]);
         transfer.Begin();
@@ -120,7 +120,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void An_installed_snapshot_replaces_journal_snapshots_and_incarnation_with_one_superblock()
+    public void Installing_a_snapshot_discards_the_old_journal_and_snapshots_with_a_single_superblock_write()
     {
         var transfer = new Transfer("one");
         var to = transfer.To.Append(1, "y", "x").Rest();
@@ -140,7 +140,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_crash_during_an_install_leaves_the_old_state_or_the_new_one()
+    public void A_crash_during_a_snapshot_install_leaves_either_the_old_state_or_the_new_one()
     {
         for (var requests = 0; requests < 14; requests++)
             for (var keeps = 0; keeps < 2; keeps++)
@@ -175,7 +175,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_batch_pending_when_the_journal_restarts_does_not_count_and_its_segment_is_deleted()
+    public void Resetting_the_journal_to_a_snapshot_ignores_a_flush_in_flight_and_deletes_the_old_segment()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Submit();
         var position = new LogPosition(new(10), new(2), 77);
@@ -192,7 +192,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_journal_that_restarts_before_its_tail_mark_is_lowered_flushes_new_entries()
+    public void A_journal_reset_to_a_snapshot_right_after_a_truncation_still_flushes_new_entries()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         var kept = folder.Last;
@@ -204,7 +204,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_pinned_snapshot_stays_until_its_last_reader_has_finished()
+    public void A_pinned_snapshot_is_not_deleted_until_its_last_reader_unpins_it()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         var old = folder.TakeSnapshot(1, "old").Number;
@@ -226,7 +226,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void Any_changed_sector_of_the_source_is_noticed_before_the_chunk_is_complete()
+    public void The_snapshot_sender_detects_any_corrupt_sector_before_the_transfer_completes()
     {
         var transfer = new Transfer(Records[..60]);
         for (var sector = 0; sector * CrashingDisk.SectorBytes < transfer.Source.Bytes; sector++)
@@ -255,7 +255,7 @@ public class SnapshotStreamTests
     [Theory]
     [InlineData(DiskOutcome.Missing)]
     [InlineData(DiskOutcome.Failed)]
-    public void An_unreadable_source_is_reported(DiskOutcome outcome)
+    public void The_snapshot_sender_reports_an_unreadable_file_as_corrupt(DiskOutcome outcome)
     {
         var transfer = new Transfer("one");
         transfer.From.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskRead ? outcome : DiskOutcome.Done;
@@ -264,7 +264,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_receiver_that_requests_the_middle_of_a_chunk_must_begin_it_again()
+    public void The_snapshot_sender_rejects_a_request_to_start_in_the_middle_of_a_chunk()
     {
         var transfer = new Transfer(Records);
         Assert.Equal(SnapshotSourceResult.Misplaced, transfer.Read(1234, 1000, out _));
@@ -273,7 +273,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_duplicate_or_early_portion_is_ignored_and_the_last_one_can_be_sent_again()
+    public void Snapshot_pieces_can_be_resent_and_the_receiver_ignores_duplicate_or_out_of_order_ones()
     {
         var transfer = new Transfer(Records[..60]);
         transfer.Begin();
@@ -296,7 +296,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_full_disk_abandons_the_snapshot_and_deletes_its_file()
+    public void A_snapshot_receiver_with_a_full_disk_abandons_the_transfer_and_deletes_the_file()
     {
         var transfer = new Transfer(Records);
         transfer.Begin();
@@ -315,7 +315,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_receiver_reports_when_enough_data_waits_for_the_disk()
+    public void The_snapshot_receiver_applies_backpressure_while_too_many_bytes_wait_for_the_disk()
     {
         var transfer = new Transfer(new string('L', 3 << 20));
         transfer.Begin();
@@ -327,7 +327,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_chunk_with_a_wrong_size_position_or_checksum_ends_the_transfer_at_once()
+    public void A_snapshot_transfer_is_abandoned_on_an_oversized_chunk_a_wrong_log_position_or_a_wrong_state_checksum()
     {
         var transfer = new Transfer(new string('L', Transfer.ChunkBytesMax));
         transfer.Begin();
@@ -353,7 +353,7 @@ public class SnapshotStreamTests
     }
 
     [Fact]
-    public void A_chunk_that_is_corrupted_repeatedly_ends_the_transfer()
+    public void A_snapshot_transfer_is_abandoned_if_the_same_chunk_keeps_arriving_corrupted()
     {
         var transfer = new Transfer("one");
         transfer.Begin();
@@ -373,7 +373,7 @@ public class SnapshotStreamTests
         Gen.OneOf(Gen.Int[40, 3000], Gen.Int[40, 400_000]), Gen.Int[0, 1 << 20]);
 
     [Fact]
-    public void Despite_lost_repeated_and_corrupt_portions_a_finished_snapshot_equals_its_source()
+    public void A_received_snapshot_equals_its_source_despite_lost_duplicated_and_corrupted_messages()
     {
         var genRecords = Gen.OneOf(Gen.Int[0, 900].Array[0, 30], Gen.Int[0, 300_000].Array[0, 6]);
         Gen.Select(genRecords, GenDeed.Array[0, 40], Gen.Int[40, 500_000]).Sample((lengths, operations, last) =>

@@ -9,7 +9,7 @@ public class SnapshotTests
     private static readonly string[] Records = [.. Enumerable.Range(0, 3000).Select(i => $"record {i} {new string('x', i % 700)}")];
 
     [Fact]
-    public void A_snapshot_is_read_record_by_record()
+    public void Recovery_reads_back_every_record_of_a_snapshot_in_order()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.TakeSnapshot(1, [.. Records, new string('L', 3 << 20), "last"]);
@@ -19,7 +19,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void Records_of_any_length_are_read()
+    public void Snapshot_records_of_any_length_are_read_back_as_written()
     {
         Gen.Int[0, 300_000].Array[0, 12].Sample(lengths =>
         {
@@ -68,7 +68,7 @@ public class SnapshotTests
     [Theory]
     [InlineData(EffectKind.DiskWrite)]
     [InlineData(EffectKind.DiskFlush)]
-    public void A_failed_snapshot_is_deleted_and_stops_nothing_else(EffectKind kind)
+    public void A_snapshot_that_fails_to_be_written_is_deleted_without_affecting_the_journal_or_later_snapshots(EffectKind kind)
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.Disk.OutcomeOf = effect =>
@@ -152,7 +152,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_corrupt_snapshot_is_replaced_by_an_older_one_and_the_journal_after_it()
+    public void Recovery_falls_back_from_a_corrupt_snapshot_to_an_older_one_and_replays_the_journal()
     {
         var folder = StorageHarness.Founded(segmentBytes: 9728);
         for (var i = 1; i <= 20; i++)
@@ -176,7 +176,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_corrupt_snapshot_is_refused_if_the_journal_does_not_begin_at_the_older_one()
+    public void Recovery_fails_if_the_newest_snapshot_is_corrupt_and_entries_after_the_older_one_are_missing()
     {
         var folder = StorageHarness.Founded(segmentBytes: 8280);
         folder.FlushEach(1, "a", "b");
@@ -193,7 +193,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void Inconsistent_content_counts_as_corruption()
+    public void A_snapshot_whose_state_checksum_does_not_match_is_treated_as_corrupt()
     {
         var folder = StorageHarness.Founded();
         folder.TakeSnapshot(2, "good");

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Storage;
 public class SuperblockTests
 {
     [Fact]
-    public void A_generation_is_durable_only_after_both_slots_are_flushed()
+    public void A_superblock_write_is_durable_only_after_both_slots_are_flushed()
     {
         var folder = StorageHarness.Founded();
         var generation = folder.Superblock.Write(folder.Superblock.State with { Term = new(5), VotedFor = new(2) }, folder.Effects);
@@ -26,7 +26,7 @@ public class SuperblockTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void A_corrupt_slot_reverts_neither_the_vote_nor_the_snapshot_pointer(int slot)
+    public void One_corrupt_superblock_slot_loses_neither_the_vote_nor_the_snapshot_pointer(int slot)
     {
         var folder = StorageHarness.Founded().Append(4, "a").Rest();
         var pointer = folder.TakeSnapshot(1, "state of a");
@@ -47,7 +47,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void A_crash_during_a_write_leaves_the_old_or_the_new_state_and_never_reverts_a_durable_one()
+    public void A_crash_during_a_superblock_write_never_reverts_a_durable_term()
     {
         for (var crashAt = 0; crashAt <= 8; crashAt++)
             for (var keep = 0; keep < 2; keep++)
@@ -66,7 +66,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void Requests_during_a_write_are_merged_into_the_next_generation()
+    public void Superblock_updates_made_during_a_write_are_coalesced_into_one_further_write()
     {
         var folder = StorageHarness.Founded();
         var flushes = folder.Disk.Flushes;
@@ -80,7 +80,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void After_a_failed_flush_the_superblock_makes_nothing_durable()
+    public void After_a_failed_flush_no_later_superblock_write_is_reported_as_durable()
     {
         var folder = StorageHarness.Founded();
         var durable = folder.Superblock.DurableGeneration;
@@ -95,7 +95,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void Two_bad_slots_are_refused_because_the_vote_is_lost()
+    public void Recovery_fails_without_changing_any_file_if_both_superblock_slots_are_corrupt()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 0);
@@ -110,7 +110,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void Two_bad_slots_are_refused_even_without_other_files()
+    public void Recovery_fails_if_both_superblock_slots_are_corrupt_even_without_a_journal()
     {
         var folder = StorageHarness.Founded();
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 0);
@@ -119,7 +119,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void An_interrupted_bootstrap_leaves_an_empty_folder()
+    public void A_data_directory_counts_as_empty_after_a_crash_before_the_first_superblock_flush()
     {
         for (var crashAt = 0; crashAt <= 3; crashAt++)
         {
@@ -140,7 +140,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void A_superblock_of_an_older_version_is_refused_and_not_changed()
+    public void A_superblock_in_an_obsolete_format_is_rejected_and_left_unchanged()
     {
         var folder = StorageHarness.Founded();
         foreach (var slot in (ReadOnlySpan<int>)[0, 1])
@@ -158,7 +158,7 @@ public class SuperblockTests
     }
 
     [Fact]
-    public void Every_field_of_the_state_survives_encoding()
+    public void Every_superblock_field_survives_encoding_and_decoding()
     {
         var state = new SuperblockState
         {

@@ -11,7 +11,7 @@ public sealed class ApplicationTests
     /// This test never waits for a session to expire, so it can use a session timeout long enough for the slowest machine.
     /// </summary>
     [Fact(Timeout = 900_000)]
-    public async Task A_Kafka_broker_and_a_Solr_node_keep_sessions_and_records_through_an_import_and_the_loss_of_the_leader()
+    public async Task Kafka_and_Solr_keep_their_sessions_and_data_through_a_migration_from_ZooKeeper_and_a_leader_failure()
     {
         Tools.NeedPackage(Tools.SolrPackage, "solr");
         await using var course = new Course(TimeSpan.FromMinutes(3), TestContext.Current.CancellationToken);
@@ -23,49 +23,49 @@ public sealed class ApplicationTests
     }
 
     [Fact(Explicit = true)]
-    public Task Course_of_Kafka()
+    public Task Migration_and_failover_work_with_Kafka()
     {
         Tools.NeedPackage(Tools.SolrPackage, "solr");
         return WholeCourse(static hosts => new Kafka(hosts, nodes: 3));
     }
 
     [Fact(Explicit = true)]
-    public Task Course_of_Solr()
+    public Task Migration_and_failover_work_with_Solr()
     {
         Tools.NeedPackage(Tools.SolrPackage, "solr");
         return WholeCourse(static hosts => new Solr(hosts, nodes: 2));
     }
 
     [Fact(Explicit = true)]
-    public Task Course_of_Spark()
+    public Task Migration_and_failover_work_with_Spark()
     {
         Tools.NeedPackage(Tools.SparkPackage, "spark");
         return WholeCourse(static hosts => new Spark(hosts));
     }
 
     [Fact(Explicit = true)]
-    public Task Course_of_Flink()
+    public Task Migration_and_failover_work_with_Flink()
     {
         Tools.NeedPackage(Tools.FlinkPackage, "flink");
         return WholeCourse(static hosts => new Flink(hosts));
     }
 
     [Fact(Explicit = true)]
-    public Task Course_of_ClickHouse()
+    public Task Migration_and_failover_work_with_ClickHouse()
     {
         Tools.NeedClickHouse();
         return WholeCourse(static hosts => new ClickHouse(hosts));
     }
 
     [Fact(Explicit = true)]
-    public Task Course_of_Hadoop()
+    public Task Migration_and_failover_work_with_Hadoop()
     {
         Tools.NeedPackage(Tools.SolrPackage, "solr");
         return WholeCourse(static hosts => new Hadoop(hosts));
     }
 
     [Fact(Explicit = true)]
-    public Task Course_of_Patroni()
+    public Task Migration_and_failover_work_with_Patroni()
     {
         Tools.NeedPatroni();
         return WholeCourse(static hosts => new Patroni(hosts));

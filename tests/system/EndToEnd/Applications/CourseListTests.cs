@@ -6,7 +6,7 @@ namespace Quorate.Tests.EndToEnd.Applications;
 /// </summary>
 public sealed class CourseListTests
 {
-    private const string Prefix = "Course_of_";
+    private const string Prefix = "Migration_and_failover_work_with_";
 
     [Fact]
     public void The_run_script_and_the_guide_list_every_tested_application()

@@ -50,7 +50,7 @@ public sealed class AuditOutputTests : IDisposable
     /// rest. Each create must appear in the audit log exactly once.
     /// </summary>
     [Fact(Timeout = 300_000)]
-    public async Task After_a_kill_the_audit_log_continues_at_its_next_line()
+    public async Task After_a_kill_the_audit_log_resumes_without_losing_or_repeating_lines()
     {
         var cancel = TestContext.Current.CancellationToken;
         var lines = new List<string>();
@@ -91,7 +91,7 @@ public sealed class AuditOutputTests : IDisposable
     /// </summary>
     [Theory(Timeout = 300_000)]
     [InlineData(2, false), InlineData(5, true)]
-    public async Task Each_write_has_a_line_or_the_log_says_how_many_are_missing(int multis, bool overflows)
+    public async Task Every_write_is_either_in_the_audit_log_or_counted_as_dropped(int multis, bool overflows)
     {
         var cancel = TestContext.Current.CancellationToken;
         await Audit("DOTNET_GCHeapHardLimit=8000000 exec", async (client, log) =>
@@ -142,7 +142,7 @@ public sealed class AuditOutputTests : IDisposable
     /// </summary>
     [Theory(Timeout = 300_000)]
     [InlineData(1), InlineData(200_000), InlineData(201_500)]
-    public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing(int room)
+    public async Task The_audit_log_reports_how_many_lines_were_dropped_while_its_file_was_full(int room)
     {
         const long Limit = 4L << 30;
         var (cancel, log) = (TestContext.Current.CancellationToken, _folder["log"]);
@@ -217,7 +217,7 @@ public sealed class AuditOutputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_blocked_standard_output_holds_up_neither_the_log_nor_the_stop()
+    public async Task A_blocked_stdout_prevents_neither_audit_logging_nor_shutdown()
     {
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
         using var server = Shell($"cd {_folder.Path}; mkfifo full; exec 3<> full; dd if=/dev/zero of=full oflag=nonblock 2> /dev/null; "
@@ -233,7 +233,7 @@ public sealed class AuditOutputTests : IDisposable
     /// would overflow.
     /// </summary>
     [Fact(Timeout = 300_000)]
-    public async Task Writes_wait_for_a_slow_reader_so_that_no_line_is_lost()
+    public async Task Client_writes_wait_for_a_slow_audit_log_reader_so_that_no_line_is_dropped()
     {
         var (cancel, multis) = (TestContext.Current.CancellationToken, 40);
         await Audit("DOTNET_GCHeapHardLimit=10000000 exec", async (client, log) =>

@@ -70,7 +70,7 @@ public sealed class BackupTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task After_the_loss_of_a_majority_the_operator_restores_service_step_by_step()
+    public async Task After_losing_a_majority_a_new_cluster_can_be_restored_from_the_surviving_member()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -194,7 +194,7 @@ public sealed class BackupTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_path_of_a_data_folder_may_be_long()
+    public async Task A_backup_works_when_the_data_directory_path_exceeds_the_Unix_socket_path_limit()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux takes the socket of a long path");
         var cancel = TestContext.Current.CancellationToken;

@@ -22,7 +22,7 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("-- true", "exited before it connected")]
     [InlineData("-- ./missing", "cannot run ./missing")]
     [InlineData("-- sh -c 'test -t 1 -a -d {dir} -a {port} -gt 0 -a {server} = $QUORATE_SERVER && echo no-{instance}; exit 7'", "no-1")]
-    public async Task An_invalid_command_line_or_a_failing_program_exits_with_2(string arguments, string message)
+    public async Task The_chaos_command_exits_with_2_for_invalid_arguments_or_a_failing_program(string arguments, string message)
     {
         var output = await shell.Run($"$QUORATE chaos {arguments}; echo $?");
         Assert.Contains(message, output, StringComparison.Ordinal);
@@ -39,7 +39,7 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
         """));
 
     [Fact]
-    public async Task An_interrupted_sweep_leaves_nothing_on_the_upstream_server_or_in_the_temporary_folder() =>
+    public async Task An_interrupted_chaos_run_leaves_no_znodes_on_the_upstream_server_and_no_temporary_files() =>
         Assert.Equal("zookeeper", await shell.Run("""
             mkdir temp; exec 3<>up
             program app "$QUORATE create /a/b --parents --auth digest:me:secret --acl auth::cdrwa; echo >up; exec sleep 600"
@@ -49,7 +49,7 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
             """));
 
     [Fact]
-    public async Task An_interrupted_sweep_prints_a_report_and_does_not_pass() => Assert.EndsWith(
+    public async Task An_interrupted_chaos_run_prints_a_report_and_exits_with_a_failure_code() => Assert.EndsWith(
         "Interrupted, with 0 findings so far.\n143", await shell.Run("""
             exec 3<>up 2>/dev/null
             $QUORATE chaos -- sh -c 'echo >up; exec sleep 600' & read <&3
@@ -57,7 +57,7 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
             """), StringComparison.Ordinal);
 
     [Fact]
-    public void The_guide_shows_the_same_programs_that_the_sweeps_run()
+    public void The_Python_examples_in_the_chaos_guide_match_the_tested_source_files()
     {
         string[] names = ["hosts/samples/election.py", "tests/sweeps/subjects/careful_election.py", "tests/sweeps/subjects/billing.py"];
         Assert.Equal(

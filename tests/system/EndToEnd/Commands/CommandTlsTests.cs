@@ -10,7 +10,7 @@ namespace Quorate.Tests.EndToEnd.Commands;
 public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsAuthority>
 {
     [Fact(Timeout = 300_000)]
-    public async Task TLS_files_come_from_options_or_environment_variables_and_the_job_guard_uses_them_too()
+    public async Task TLS_files_can_be_given_by_option_or_environment_and_are_also_used_to_release_the_lock_of_a_killed_holder()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedOpenSsl();
@@ -47,7 +47,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Another_spelling_of_true_does_not_turn_TLS_off()
+    public async Task QUORATE_TLS_enables_TLS_even_if_true_is_capitalized()
     {
         const byte HandshakeRecord = 22;
         var cancel = TestContext.Current.CancellationToken;
@@ -79,7 +79,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
     [InlineData("exec >/dev/full")]
     // redirects stdout to a full pipe, so that logging blocks
     [InlineData("mkfifo $0; exec 1<>$0; dd if=/dev/zero of=$0 oflag=nonblock bs=4096 2>/dev/null")]
-    public async Task A_witness_closes_a_session_on_a_closed_ensemble_with_its_own_certificate_even_if_it_cannot_log(string redirect)
+    public async Task A_witness_authenticates_by_certificate_and_closes_a_dead_clients_session_even_if_it_cannot_log(string redirect)
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedOpenSsl();

@@ -76,7 +76,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_help_of_the_shell_fits_a_terminal_and_describes_commands_of_zkCli_too()
+    public async Task Shell_help_fits_an_80_by_24_terminal_and_covers_zkCli_commands()
     {
         var cancel = TestContext.Current.CancellationToken;
         var overview = (await Shell("help")).Split('\n');
@@ -252,7 +252,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Shells_complete_commands()
+    public async Task Tab_completion_suggests_subcommand_names()
     {
         var cancel = TestContext.Current.CancellationToken;
         Assert.Equal("members", (await QuorateProcess.Run(cancel, "[suggest:11]", "quorate mem")).Output.Trim());
@@ -261,7 +261,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_exit_code_distinguishes_a_refusal_from_a_server_that_does_not_answer()
+    public async Task The_exit_code_is_1_for_a_rejected_request_and_2_for_an_unreachable_server()
     {
         var cancel = TestContext.Current.CancellationToken;
         var (code, _, errors) = await QuorateProcess.Run(cancel, "get", "/missing", "--server", _server.Endpoint);
@@ -272,7 +272,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_watch_prints_changes_until_it_is_ended()
+    public async Task The_watch_command_prints_changes_until_it_receives_SIGTERM()
     {
         var cancel = TestContext.Current.CancellationToken;
         Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals");

@@ -14,7 +14,7 @@ public sealed class DataInputTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData(@"printf 'set %s M\xfcller\n' $JOB | LC_ALL=C $QUORATE shell")]
     [InlineData(@"printf 'set %s \xe8\xae' $JOB | LC_ALL=C.UTF-8 $QUORATE shell")]
     [InlineData(@"printf 'set %s M\xfcller\nquit\n' $JOB | LC_ALL=C.UTF-8 terminal ""stty cols 200 rows 50; $QUORATE shell""; cat screen")]
-    public async Task Text_that_is_not_UTF8_is_refused(string command)
+    public async Task Command_arguments_and_shell_input_that_are_not_valid_UTF8_are_rejected(string command)
     {
         var output = await shell.Run($"$QUORATE create $JOB old; {command}; $QUORATE get $JOB");
         Assert.Contains("is not valid UTF-8", output, StringComparison.Ordinal);

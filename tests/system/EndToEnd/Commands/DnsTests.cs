@@ -117,7 +117,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Queries_with_EDNS_options_are_answered_and_only_their_size_is_limited()
+    public async Task DNS_queries_with_EDNS_options_are_answered_unless_they_are_too_large()
     {
         var cancel = TestContext.Current.CancellationToken;
         await Register("orders", "http://10.0.0.7:80");
@@ -149,7 +149,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_a_quorum_services_resolve_even_after_a_restart_but_leaders_do_not()
+    public async Task During_a_cluster_outage_DNS_answers_service_queries_from_its_cache_but_fails_leader_queries()
     {
         var cancel = TestContext.Current.CancellationToken;
         await Register("orders", "http://10.0.0.7:8080");
@@ -215,7 +215,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     [Theory(Timeout = 300_000)]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Instances_that_vanish_together_are_kept_only_with_the_keep_suspects_option(bool keeps)
+    public async Task DNS_keeps_returning_instances_that_vanish_simultaneously_only_with_the_keep_suspects_option(bool keeps)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
@@ -231,7 +231,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_services_of_Curator_and_Dubbo_are_found()
+    public async Task DNS_resolves_services_registered_in_the_Curator_and_Dubbo_layouts()
     {
         var cancel = TestContext.Current.CancellationToken;
         var curator = new ServiceRegistry(_connection, "/dubbo") { Layout = ServiceLayout.Curator };
@@ -247,7 +247,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task HAProxy_and_Prometheus_follow_the_instances_with_the_documented_settings()
+    public async Task HAProxy_and_Prometheus_discover_service_instances_with_the_documented_configuration()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedHAProxy();
@@ -330,7 +330,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     [Theory(Timeout = 300_000)]
     [InlineData(9, 1)]
     [InlineData(900, 100)]
-    public async Task A_canary_with_a_host_name_gets_its_share_of_the_calls_from_HAProxy(int weight, int canaryWeight)
+    public async Task HAProxy_honors_the_SRV_weight_of_a_canary_instance_registered_by_host_name(int weight, int canaryWeight)
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedHAProxy();
@@ -385,7 +385,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     [InlineData("--listen", "53", "is not an IP address and port")]
     [InlineData("--http", "192.0.2.1:80", "Choose another address with --http")]
     [InlineData("--leader", "/billing", "such as billing=/billing/leader")]
-    public async Task An_invalid_option_is_reported_with_advice(string option, string value, string advice)
+    public async Task The_dns_command_rejects_an_invalid_option_and_suggests_a_fix(string option, string value, string advice)
     {
         var cancel = TestContext.Current.CancellationToken;
         string[] listen = option == "--listen" ? [] : ["--listen", $"127.0.0.1:{_port}"];
@@ -395,7 +395,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_restart_binds_the_port_while_old_TCP_connections_linger()
+    public async Task A_restarted_DNS_server_binds_its_port_while_old_TCP_connections_linger()
     {
         using var client = new TcpClient();
         await Register("orders", "http://10.0.0.7:8080");
@@ -414,7 +414,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Dns_and_register_log_an_outage_and_the_recovery()
+    public async Task The_dns_and_register_commands_log_a_server_outage_and_the_reconnect()
     {
         using var dns = Start();
         using var register = new CommandProcess(

@@ -31,7 +31,7 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task ZooKeeper_shows_the_data_of_a_stopped_server_without_its_sessions()
+    public async Task ZooKeeper_serves_the_data_exported_from_a_stopped_server_without_its_sessions()
     {
         Tools.NeedZooKeeper();
         await using var quorate = new QuorateProcess(ServerSettings.Undisturbed);
@@ -70,7 +70,7 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task Clients_of_a_running_ensemble_continue_at_an_ensemble_of_ZooKeeper()
+    public async Task Clients_continue_on_ZooKeeper_after_a_running_cluster_is_exported()
     {
         Tools.NeedZooKeeper();
         Tools.NeedKazoo();
@@ -143,7 +143,7 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task An_impossible_export_is_refused_in_one_line_and_writes_nothing()
+    public async Task Export_with_an_invalid_source_or_destination_prints_a_one_line_error_and_writes_nothing()
     {
         using var folder = new TempFolder();
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
@@ -165,7 +165,7 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_stopped_server_is_not_exported_without_its_journal()
+    public async Task Export_of_a_stopped_server_fails_unless_its_separate_dataLogDir_is_given()
     {
         using var folder = new TempFolder();
         var settings = new Dictionary<string, string>(ServerSettings.LongSessions) { ["dataLogDir"] = folder["log"] };
@@ -202,7 +202,7 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task An_export_is_refused_if_its_server_has_run_during_the_wait()
+    public async Task Export_fails_if_the_server_was_restarted_while_it_waited_for_sessions_to_expire()
     {
         using var folder = new TempFolder();
         await using var server = new QuorateProcess(ServerSettings.LongSessions);

@@ -115,7 +115,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 
     [Theory]
     [MemberData(nameof(Situations))]
-    public async Task A_program_behaves_as_under_flock(string situation)
+    public async Task A_program_behaves_the_same_under_quorate_lock_as_under_flock(string situation)
     {
         var (script, prints) = Same[situation];
         var expected = await shell.Run(script, underFlock: true);
@@ -131,7 +131,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("--ignore-signal=PIPE")]
     [InlineData("--ignore-signal=FPE,RTMIN,TERM --block-signal=RTMIN,USR1")]
     [InlineData("--ignore-signal --block-signal")]
-    public async Task The_program_inherits_the_callers_signal_dispositions_and_mask_despite_dotnet(string signals)
+    public async Task A_program_under_quorate_lock_inherits_the_callers_ignored_and_blocked_signals(string signals)
     {
         Tools.NeedCCompiler();
         var script = $"""
@@ -153,7 +153,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 
     [Theory]
     [MemberData(nameof(Exceptions))]
-    public async Task A_program_shows_the_known_differences_from_flock(string exception)
+    public async Task Quorate_lock_differs_from_flock_in_cleanup_signal_forwarding_and_exit_codes(string exception)
     {
         var (script, flock, quorate) = Different[exception];
         Assert.Equal((flock, quorate), (await shell.Run(script, underFlock: true), await shell.Run(script)));

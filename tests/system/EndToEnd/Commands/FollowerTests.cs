@@ -72,7 +72,7 @@ public sealed class FollowerTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Serve_rejects_an_import_if_ZooKeeper_has_written_since()
+    public async Task The_server_refuses_to_start_if_ZooKeeper_has_written_more_data_since_the_import()
     {
         Assert.Equal(0, (await QuorateProcess.Run(Cancel, "import", _member.Config, "--no-wait")).Code);
         File.WriteAllBytes(InData("version-2/log.17"), new LogFile().SetData(0x17, "/", "later", 1).Bytes());
