@@ -15,22 +15,29 @@ public interface IClientPorts
     void Deliver(ScheduledConnection? connection, in Input input);
 
     /// <summary>
-    /// Begins to evaluate a frame if it is a sasl packet. Pass the result to <see cref="ClientScheduler{TPorts}.SaslEvaluated"/> later.
+    /// If the frame is a SASL packet, starts evaluating it asynchronously. The host must later pass the result to
+    /// <see cref="ClientScheduler{TPorts}.SaslEvaluated"/>.
     /// </summary>
-    /// <returns>False if the frame is something else, cannot be read, or the host has no SASL. Then the server handles it.</returns>
+    /// <returns>
+    /// False if the frame is not a valid SASL packet or the host does not support SASL. The server then handles the frame.
+    /// </returns>
     internal bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame) => false;
 
-    /// <summary>Answers <see cref="ClientScheduler{TPorts}.ReportWhenHandled"/>.</summary>
+    /// <summary>
+    /// Tells the host that the server has handled the connection's queued frames, as requested with
+    /// <see cref="ClientScheduler{TPorts}.ReportWhenHandled"/>.
+    /// </summary>
     internal void Handled(ScheduledConnection connection) { }
 }
 
 /// <summary>
-/// Decides which client frame the server receives next (docs/design/admission.md#the-scheduler-of-clients). Used by both hosts and the
-/// simulator.
+/// Delivers client frames to the server in round-robin order, a limited number per connection in each turn
+/// (docs/design/admission.md#the-scheduler-of-clients). Used by both hosts and the simulator.
 /// </summary>
 /// <remarks>
-/// For each batch, call <see cref="BeginBatch"/>, report any events, call <see cref="Serve"/>, and then end the driver's batch. Because its
-/// queues contain passwords, the scheduler is not part of <see cref="Server"/>, whose state a host may record.
+/// For each batch, call <see cref="BeginBatch"/>, report any events, call <see cref="Serve"/>, and then end the driver's batch. The
+/// scheduler is separate from <see cref="Server"/> because its queues contain plaintext passwords, which must not end up in a host's
+/// recording of the server's state.
 /// </remarks>
 /// <typeparam name="TPorts">The host's ports. This is a struct so that calls are dispatched statically.</typeparam>
 public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits limits, TPorts ports) where TPorts : struct, IClientPorts
@@ -38,7 +45,8 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     private const int FramesPerTurn = 32;
 
     /// <summary>
-    /// The bytes that a host reads from a connection without a turn. Beyond this limit, it may never reach the end of the stream.
+    /// How many bytes a host reads ahead on a connection whose frames are not being delivered. Once more than this is queued, the host may
+    /// have stopped reading, so the scheduler cannot wait for it to reach EOF.
     /// </summary>
     private const int ReadAheadBytes = 32 << 10;
 
@@ -47,8 +55,9 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     private readonly Arena _authPacket = new(initial: 256, kept: 4096);
 
     /// <summary>
-    /// The byte limit of a turn. Throttling takes effect only after a turn, so the server must buffer the rest of that turn. If these
-    /// buffered requests exceeded the client memory budget, the server would close the writers' connections.
+    /// The limit on request bytes that one connection delivers in a round-robin turn. The server cannot throttle a connection in mid-turn,
+    /// so it has to buffer the whole turn. The limit keeps those buffers within the client memory budget; exceeding that budget would make
+    /// the server close connections.
     /// </summary>
     private readonly long _bytesPerTurn = Math.Max(limits.ClientBytes / 1024, 8 << 10);
 
@@ -58,15 +67,18 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     private long _queuedBytes;
 
     /// <summary>
-    /// Gets or initializes a predicate that checks whether a digest ID (user:base64) is on the operator's list, or <see langword="null"/>
-    /// if there is no list. The server receives only the result, along with the auth packet, so the list can change at run time.
+    /// Gets or initializes a predicate that checks whether a digest ID (user:base64) is on the operator's list of known digests, or
+    /// <see langword="null"/> if there is no such list. The server never sees the list, only the result for each auth packet, so the list
+    /// can change at run time.
     /// </summary>
     public Func<string, bool>? IsListedDigest { get; init; }
 
-    /// <summary>Gets a value indicating whether any connections are waiting for a turn. If so, run the next batch immediately.</summary>
+    /// <summary>
+    /// Gets a value indicating whether any connections have queued inputs ready for delivery. If so, run the next batch immediately.
+    /// </summary>
     public bool HasWork => _scheduled.Count > 0;
 
-    /// <summary>The size of the buffers that wait for a turn, in bytes.</summary>
+    /// <summary>The total size in bytes of the received buffers that have not yet been delivered to the server.</summary>
     internal long QueuedBytes => _queuedBytes;
 
     /// <summary>Sets the batch time and notifies the server of clients that have stopped reading their replies.</summary>
@@ -78,9 +90,10 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
                 Deliver(connection, InputKind.ClientStalled, []);
     }
 
-    /// <summary>Queues an input until it is the connection's turn.</summary>
+    /// <summary>Queues a client's input for delivery to the server by <c>Serve</c>.</summary>
     /// <param name="connection">
-    /// The connection. The server must receive its <see cref="InputKind.ClientOpened"/> input before its turn.
+    /// The connection. The host must deliver its <see cref="InputKind.ClientOpened"/> input to the server before the scheduler delivers
+    /// this input.
     /// </param>
     /// <param name="kind">
     /// <see cref="InputKind.ClientFrame"/>, <see cref="InputKind.ClientFourLetterWord"/>, or <see cref="InputKind.ClientClosed"/> as the
@@ -113,18 +126,27 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
         Continue(connection);
     }
 
-    /// <summary>Calls <see cref="IClientPorts.Handled"/> when the server has handled all frames that are queued now.</summary>
-    /// <remarks>Only then can the server tell whether they were a login. The host passes on no further frames until then.</remarks>
+    /// <summary>
+    /// Requests a call to <see cref="IClientPorts.Handled"/> once the server has handled the connection's currently queued frames.
+    /// </summary>
+    /// <remarks>
+    /// The host waits for that call before it asks the server whether the client has authenticated, and queues no further frames from the
+    /// connection in the meantime.
+    /// </remarks>
     internal void ReportWhenHandled(ScheduledConnection connection)
     {
         connection.AwaitsHandled = true;
         Continue(connection);
     }
 
-    /// <summary>Reports that <see cref="ScheduledConnection.IsCongested"/> has cleared, even if the replies were dropped.</summary>
+    /// <summary>
+    /// Reports that <see cref="ScheduledConnection.IsCongested"/> has become false, because the pending replies were either sent or
+    /// discarded.
+    /// </summary>
     public void Drained(ScheduledConnection connection)
     {
-        // A client whose connection has failed stays stalled, so that the server creates no replies for it.
+        // If the replies were discarded because the connection is closing or broken, leave it marked as stalled, so that the server does
+        // not build more replies for it.
         if (connection.IsClosing || connection.IsOutputOver)
             connection.Pause(false);
         else if (connection.IsStalled)
@@ -136,8 +158,9 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     }
 
     /// <summary>
-    /// Reports that a paused client has read some of its replies but is still congested. A few calls per second are enough. Without them,
-    /// the server mistakes a slow reader for a hung one and lets its session expire (docs/design/flow.md#throttled-connections).
+    /// Reports that a client has read some of its replies, although its connection is still congested. Call it a few times per second while
+    /// the client makes progress. Otherwise the server mistakes a slow reader for a hung one and lets its session expire
+    /// (docs/design/flow.md#throttled-connections).
     /// </summary>
     public void Progressed(ScheduledConnection connection)
     {
@@ -145,7 +168,10 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
             Deliver(connection, InputKind.ClientProgressed, []);
     }
 
-    /// <summary>Handles <see cref="IPorts.Reply"/>. Call it before the next batch, after you have tried to send the replies.</summary>
+    /// <summary>
+    /// Tells the scheduler that the server has called <see cref="IPorts.Reply"/> for the connection. Call it after trying to send the
+    /// replies and before the next batch, so that the scheduler can detect congestion.
+    /// </summary>
     public void Replied(ScheduledConnection connection)
     {
         connection.HasReply = true;
@@ -156,10 +182,15 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
         _stalled.Enqueue(connection);
     }
 
-    /// <summary>Handles <see cref="IPorts.Close"/>. If the connection's close event is already queued, it is no longer held back.</summary>
+    /// <summary>
+    /// Tells the scheduler that the server has called <see cref="IPorts.Close"/> for the connection, so that a queued <c>ClientClosed</c>
+    /// input is delivered even if the connection is throttled.
+    /// </summary>
     public void ClosedByServer(ScheduledConnection connection) => Schedule(connection);
 
-    /// <summary>Handles <see cref="IPorts.Throttle"/>.</summary>
+    /// <summary>
+    /// Pauses or resumes reading and delivering the connection's frames. Call it when the server calls <see cref="IPorts.Throttle"/>.
+    /// </summary>
     public void Throttle(ScheduledConnection connection, bool isThrottled)
     {
         connection.IsThrottled = isThrottled;
@@ -169,8 +200,8 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     }
 
     /// <summary>
-    /// Gives each waiting connection a turn until the batch is full, and tells the server whether any inputs remain. Call this method after
-    /// delivering all other inputs in the batch.
+    /// Delivers queued client inputs round-robin until the batch's frame limit is reached, and tells the server whether any inputs remain.
+    /// Call this method after delivering all other inputs in the batch.
     /// </summary>
     /// <param name="taken">
     /// The number of inputs of any kind that this batch took from the host's own queue, excluding those that overtook older inputs.
@@ -201,9 +232,9 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     }
 
     /// <summary>
-    /// Whether a client disconnected before its ConnectRequest was delivered. Delivering the stale request would take the session away from
-    /// the client's next connection. If the host has not read to the end of the stream yet, the decision is not final, since real requests
-    /// may still follow.
+    /// Whether the client sent only its handshake and disconnected before the ConnectRequest was delivered. That request must be dropped,
+    /// or it could take the session away from the client's next connection. <paramref name="isFinal"/> is false while the host may still
+    /// read application requests from the socket, which would have to be served.
     /// </summary>
     private static bool SeemsAbandoned(ScheduledConnection connection, out bool isFinal)
     {
@@ -224,16 +255,17 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
     }
 
     /// <summary>
-    /// Whether the frames of a connection can be dropped: it is being closed, or it has ended and the client had not read its replies. If a
-    /// client has read its replies before the connection ended, its last requests are still processed.
+    /// Whether the connection's queued frames can be dropped: either it is being closed, or the client disconnected with a backlog of
+    /// unread replies. The last requests of a client that disconnected without such a backlog are still processed.
     /// </summary>
     private static bool IsLost(ScheduledConnection connection) =>
         connection.IsClosing || (connection.IsStalled && connection.IsOutputOver)
         || (connection.HasEnd && (connection.IsStalled || connection.IsCongested));
 
-    /// <summary>Whether a connection must skip its turn. It is rescheduled when the condition clears.</summary>
+    /// <summary>Whether the connection's frames must be held back for now. It is rescheduled when the condition clears.</summary>
     /// <remarks>
-    /// Unread replies do not block a turn: the server must receive a slow reader's pings (docs/design/flow.md#slow-readers).
+    /// A backlog of unread replies is deliberately not such a condition, because the server must still receive a slow reader's pings
+    /// (docs/design/flow.md#slow-readers).
     /// </remarks>
     private static bool MustWait(ScheduledConnection connection) =>
         (connection.IsThrottled && !HasGivenUp(connection)) || connection.AwaitsSasl || AwaitsFirstReply(connection);
@@ -242,8 +274,9 @@ public sealed partial class ClientScheduler<TPorts>(Settings settings, Limits li
         connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd;
 
     /// <summary>
-    /// Whether only the close event follows an unanswered ConnectRequest. The close bypasses throttling: otherwise a request that waits for
-    /// log space would later create a session whose client is gone.
+    /// Whether the client disconnected while its ConnectRequest was unanswered, and only the close event is still queued. That event is
+    /// delivered even if the connection is throttled. Otherwise a ConnectRequest that is waiting for log space would later create a session
+    /// for a client that is gone.
     /// </summary>
     private static bool HasGivenUp(ScheduledConnection connection) => connection is { HasReply: false, HasEnd: true, Waiting.Count: 1 };
 

@@ -1,19 +1,22 @@
 namespace Quorate.Kernel;
 
 /// <summary>
-/// Runs the server loop: delivers a batch of inputs, then ends the batch. Used by both hosts and the simulator, which differ in their ports
-/// and in what calls <see cref="Deliver"/>.
+/// Runs the server loop: delivers a batch of inputs, then ends the batch and performs its effects. Both hosts and the simulator use it,
+/// each with its own I/O implementation and its own event loop that calls <see cref="Deliver"/>.
 /// </summary>
 /// <typeparam name="TPorts">The host's ports. This is a struct so that calls are dispatched statically.</typeparam>
 public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : struct, IPorts
 {
-    /// <summary>The number of reply bytes after which they are handed to the ports.</summary>
+    /// <summary>Read replies are passed to the host in slices of about this many bytes, so that they do not pile up in memory.</summary>
     private const int SliceBytes = 1 << 20;
 
-    /// <summary>The number of reply bytes after which the remaining reads wait for the next batch.</summary>
+    /// <summary>The limit on read reply bytes per batch. Once it is reached, the remaining reads wait for the next batch.</summary>
     private const int BatchBytes = 4 << 20;
 
-    /// <summary>The work limit after which remaining reads wait for the next batch. An expensive read can have a short reply.</summary>
+    /// <summary>
+    /// The limit on CPU work for reads per batch, in bytes touched. <c>BatchBytes</c> alone is not enough, because an expensive read can
+    /// have a short reply.
+    /// </summary>
     private const int BatchWork = BatchBytes * Frontend.ReadWindow.WorkPerByte;
 
     private readonly Effects _effects = new();
@@ -27,8 +30,8 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
 
     /// <summary>Delivers one input to the server as part of the current batch.</summary>
     /// <remarks>
-    /// Large effects are performed immediately, because a batch holds hundreds of inputs and a single four-letter word can produce a long
-    /// listing.
+    /// Effects are normally performed at the end of the batch, but are performed early once their buffer grows large. This bounds memory
+    /// use: a batch holds hundreds of inputs, and a single four-letter word can produce megabytes of output.
     /// </remarks>
     public void Deliver(in Input input)
     {
@@ -38,12 +41,12 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     }
 
     /// <summary>
-    /// Ends the batch: expires sessions, answers ready reads and applies the entries that they blocked, submits the journal writes, and
-    /// performs the effects.
+    /// Ends the batch: expires sessions, answers pending reads, applies the committed entries that were waiting for those reads, submits
+    /// the journal writes, and performs the effects.
     /// </summary>
     /// <remarks>
-    /// A tiny request can produce a one-megabyte reply, and applying one write can unblock thousands of reads. Replies are therefore handed
-    /// over in slices, with a size limit per batch. The server then requests the next batch immediately.
+    /// A tiny request can produce a one-megabyte reply, and applying one write can unblock thousands of reads. To bound memory use, replies
+    /// are passed to the host in slices, up to a size limit per batch. If reads remain, the server asks for the next batch immediately.
     /// </remarks>
     public void EndBatch()
     {
@@ -64,7 +67,9 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
         Perform();
     }
 
-    /// <summary>Whether reads are ready, or entries wait for earlier reads of their sessions.</summary>
+    /// <summary>
+    /// Whether any reads are ready to be answered, or any committed write is waiting for earlier reads of the same session.
+    /// </summary>
     private bool HasReadsLeft => server.ReadyReads > 0 || server.HasBlockedEntries;
 
     private void Perform()

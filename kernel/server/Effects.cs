@@ -24,18 +24,21 @@ public enum EffectKind : byte
     /// <summary>List the files, giving each file's kind (1 byte), number and length (8 bytes each, little-endian).</summary>
     DiskList,
     /// <summary>
-    /// Copy a file to <see cref="DiskFile.ToSetAside"/> durably and atomically. Segments and snapshots no longer change, so a hard link is
-    /// sufficient for them.
+    /// Preserve a copy of a file before a repair: copy it to <see cref="DiskFile.ToSetAside"/> durably and atomically. For journal segments
+    /// and snapshots a hard link is sufficient, because they are not modified afterwards.
     /// </summary>
     DiskSetAside,
 }
 
 /// <summary>
-/// Represents an action that the host must perform. No effect depends on the result of another; the server emits dependent effects later.
+/// Represents an action that the host must perform. The host never has to wait for one effect's result before starting the next, because
+/// the server emits a dependent effect only after it has received that result.
 /// </summary>
 public readonly record struct Effect(EffectKind Kind, ulong Subject, Slice Bytes, DiskPlace Place, DiskTicket Ticket)
 {
-    /// <summary>For a reply whose body is not in <see cref="Bytes"/>: the number of its <see cref="CachedBody"/>, from 1.</summary>
+    /// <summary>
+    /// The 1-based index of this reply's <see cref="CachedBody"/> in the batch, or 0 if the whole reply is in <see cref="Bytes"/>.
+    /// </summary>
     internal int Body { get; init; }
 }
 
@@ -48,7 +51,10 @@ internal readonly record struct CachedBody(Arena Cache, Slice Place)
 
     public bool IsEmpty => Length == 0;
 
-    /// <summary>Writes the rest of a frame around the body. Returns the whole frame, which is valid until the next call.</summary>
+    /// <summary>
+    /// Assembles a reply frame without copying the cached body, by writing the header and any trailing Stat from <paramref name="rest"/>
+    /// into the space reserved around it. The returned frame is valid until the next call.
+    /// </summary>
     public ReadOnlySpan<byte> Within(ReadOnlySpan<byte> rest)
     {
         var frame = Cache[new(Place.Offset - HeadBytes, Length + rest.Length)];
@@ -59,12 +65,12 @@ internal readonly record struct CachedBody(Arena Cache, Slice Place)
 }
 
 /// <summary>
-/// Holds the ordered effects from a batch of steps, and the arena that stores their bytes. Effects on the same subject are performed in
-/// order; effects on different subjects may be reordered.
+/// Holds the ordered effects from a batch of steps, and the arena that stores their bytes. Effects with the same <c>Subject</c>, such as
+/// one connection or one peer, must be performed in order; other effects may be reordered.
 /// </summary>
 public sealed class Effects
 {
-    private const int RetainedMax = 1 << 16;   // a larger array is freed after the batch
+    private const int RetainedMax = 1 << 16;   // Clear shrinks the effects array back to this length if it has grown larger
 
     private readonly List<CachedBody> _bodies = [];
     private Effect[] _effects = new Effect[64];
@@ -81,11 +87,16 @@ public sealed class Effects
     /// <summary>A writer at the end of the arena; <see cref="Reply(ConnectionId, int)"/> turns the written bytes into an effect.</summary>
     internal JuteWriter Writer => new(Arena);
 
-    /// <summary>Returns an effect's bytes. They are valid only until the next call, because large replies share memory.</summary>
+    /// <summary>
+    /// Returns an effect's bytes. They are valid only until the next call, because replies with the same cached body are assembled in the
+    /// same buffer.
+    /// </summary>
     public ReadOnlySpan<byte> Bytes(in Effect effect) =>
         effect.Body == 0 ? Arena[effect.Bytes] : _bodies[effect.Body - 1].Within(Arena[effect.Bytes]);
 
-    /// <summary>Sends bytes that are already in the arena. Several members may share them.</summary>
+    /// <summary>
+    /// Sends a member a frame that is already in the arena. The same slice can be sent to several members without copying.
+    /// </summary>
     internal void Send(ServerId to, Slice frame) => Add(EffectKind.Send, to.Value, frame);
 
     /// <summary>
@@ -93,13 +104,15 @@ public sealed class Effects
     /// </summary>
     internal void Reply(ConnectionId to, int start) => Reply(to, new Slice(start, Arena.Length - start));
 
-    /// <summary>Sends a client bytes that are already in the arena. Several connections may share them.</summary>
+    /// <summary>Sends a client frames that are already in the arena. The same slice can be sent to several connections.</summary>
     /// <param name="to">The connection.</param>
     /// <param name="bytes">Whole frames.</param>
-    /// <param name="previous">The position of the last reply to this connection, if known. If the new bytes directly follow it, that reply
-    /// is extended: one transaction can notify a thousand watchers of ten thousand changes.</param>
+    /// <param name="previous">
+    /// The index of the last reply effect for this connection, or −1. If the new bytes directly follow that effect's bytes, it is extended
+    /// instead of adding an effect. This matters when one transaction sends thousands of events to each of many watchers.
+    /// </param>
     /// <param name="body">A cached body to insert after the header, if the bytes are a single frame without its body.</param>
-    /// <returns>The position of the reply, or −1 if it cannot be extended.</returns>
+    /// <returns>The index of the effect, to pass as <paramref name="previous"/> next time, or −1 if it cannot be extended.</returns>
     internal int Reply(ConnectionId to, Slice bytes, int previous = -1, CachedBody body = default)
     {
         if (!body.IsEmpty)

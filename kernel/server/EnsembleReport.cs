@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
 
-/// <summary>What a server knows about its ensemble, for operators.</summary>
+/// <summary>A status report for operators that describes the cluster as one server sees it.</summary>
 internal sealed class EnsembleReport
 {
     public ServerId Id { get; internal init; }
@@ -13,7 +13,10 @@ internal sealed class EnsembleReport
 
     public Term Term { get; internal init; }
 
-    /// <summary>The members that are missing for a majority, as a sentence; null if that is not why the server has no leader.</summary>
+    /// <summary>
+    /// A message that names the members that this server still needs for a quorum. Null unless a missing quorum is the reason why it has no
+    /// leader.
+    /// </summary>
     public string? Missing { get; internal init; }
 
     /// <summary>
@@ -22,13 +25,13 @@ internal sealed class EnsembleReport
     public string? JoinObstacle { get; internal init; }
 
     /// <summary>
-    /// How many more voter failures the cluster tolerates in the worst case. A voter counts only if it has responded, is serving and keeps
-    /// up with the leader. Two voters without a link to each other count as one. Null if no leader has responded, or the leader has no
-    /// working majority.
+    /// How many more voter failures the cluster tolerates in the worst case. A voter counts as healthy only if it answered the status
+    /// query, is serving and keeps up with the leader. Two voters that cannot reach each other count as only one. Null if no leader
+    /// answered, or the leader has no healthy majority.
     /// </summary>
     public int? FailuresSurvived { get; internal init; }
 
-    /// <summary>The size of the state.</summary>
+    /// <summary>The current size of the replicated state, for comparison with <c>Limits</c>.</summary>
     public StateSize Used { get; internal init; }
 
     /// <summary>The limits on the size of the state, which the leader has set.</summary>
@@ -43,29 +46,39 @@ internal sealed class EnsembleReport
     /// <summary>Whether all connected members have answered <see cref="OperatorRequest.AskMembers"/>.</summary>
     public bool IsComplete { get; internal init; }
 
-    /// <summary>The format version of files and frames that the ensemble has committed, as recorded on the disk of the server.</summary>
+    /// <summary>
+    /// The version of the disk and peer protocol format that the cluster currently uses, as recorded on this server's disk.
+    /// </summary>
     public uint Format { get; internal init; }
 
-    /// <summary>The newest format version that the server or any member that answered supports.</summary>
+    /// <summary>The newest format version that is supported by this server or by any member that answered the status query.</summary>
     public uint NewestFormat { get; internal init; }
 
-    /// <summary>The reasons against <see cref="OperatorRequest.CommitUpgrade"/>, as sentences that name the member.</summary>
+    /// <summary>
+    /// The reasons why the format upgrade (<see cref="OperatorRequest.CommitUpgrade"/>) cannot proceed, as messages that name the affected
+    /// member.
+    /// </summary>
     public IReadOnlyList<string> UpgradeObstacles { get; internal init; } = [];
 }
 
 /// <summary>What a server knows about a member of its ensemble.</summary>
 internal sealed class MemberReport
 {
-    /// <summary>The id and the addresses.</summary>
+    /// <summary>The member's id and addresses.</summary>
     public EnsembleMember Member { get; internal init; } = null!;
 
-    /// <summary>Whether the server is connected with the member, or is that member.</summary>
+    /// <summary>Whether the reporting server has a connection to this member. Always true for the reporting server itself.</summary>
     public bool IsConnected { get; internal init; }
 
-    /// <summary>Whether a server with a different data directory uses the member's id. It counts only once a reconfig accepts it.</summary>
+    /// <summary>
+    /// Whether the server that uses this member's id has a different disk id than the membership records, for example after a disk
+    /// replacement. It does not count toward a quorum until a reconfig accepts the new disk.
+    /// </summary>
     public bool HasOtherDisk { get; internal init; }
 
-    /// <summary>Another member with the same disk id, because both began on copies of one data folder; null for none.</summary>
+    /// <summary>
+    /// Another member that has the same disk id, because both were started from copies of one data directory; null if there is none.
+    /// </summary>
     internal ServerId? SharesDiskIdWith { get; init; }
 
     /// <summary>
@@ -73,26 +86,33 @@ internal sealed class MemberReport
     /// </summary>
     public bool HasOtherEnsemble { get; internal init; }
 
-    /// <summary>Whether the leader has answered, and says that the member does not keep up or is being repaired.</summary>
+    /// <summary>
+    /// Whether the leader reports that this member is lagging or being repaired. False if the leader did not answer the status query.
+    /// </summary>
     public bool IsBehind { get; internal init; }
 
-    /// <summary>The responding members to which this member reports having no link.</summary>
+    /// <summary>The members that answered the status query, but to which this member has no connection.</summary>
     public IReadOnlyList<ServerId> NotConnectedTo { get; internal init; } = [];
 
-    /// <summary>The bytes of its last <see cref="OperatorRequest.DescribeHost"/>; empty if it did not answer, or has none.</summary>
+    /// <summary>
+    /// The description of this member's machine that its host last supplied with <see cref="OperatorRequest.DescribeHost"/>. Empty if there
+    /// is none, or if the member did not answer the status query.
+    /// </summary>
     public ReadOnlyMemory<byte> HostReport { get; internal init; }
 
-    /// <summary>Whether the member did not answer, and still sends frames in a format version older than the committed version.</summary>
+    /// <summary>
+    /// Whether the member did not answer the status query, and still sends frames in an older format than the cluster has upgraded to.
+    /// </summary>
     public bool SendsOlderFormat { get; internal init; }
 
     /// <summary>The state that the member reported; null if it did not respond.</summary>
     public MemberState? State { get; internal init; }
 }
 
-/// <summary>A link whose round-trip time has stayed far above its best value.</summary>
+/// <summary>A connection to another voter whose round-trip time has stayed far above its usual minimum.</summary>
 /// <param name="To">The id of the voter at the other end.</param>
 /// <param name="RoundTrip">The mean round trip of the last few seconds.</param>
-/// <param name="Best">The shortest round trip that this end remembers.</param>
+/// <param name="Best">The shortest round-trip time that this member has on record for the link.</param>
 internal readonly record struct DegradedLink(int To, TimeSpan RoundTrip, TimeSpan Best);
 
 /// <summary>The state that a member reports about itself.</summary>
@@ -102,21 +122,21 @@ internal readonly record struct DegradedLink(int To, TimeSpan RoundTrip, TimeSpa
 /// <param name="DiskBytes">The bytes of its journal and its snapshots, with the space reserved for the open segment.</param>
 internal sealed record MemberState(string Mode, LogIndex Applied, int Connections, long DiskBytes)
 {
-    /// <summary>The format version that its disk has recorded.</summary>
+    /// <summary>The format version recorded in the member's data directory.</summary>
     public uint Format { get; internal init; } = FormatVersion.First;
 
-    /// <summary>The newest format version that its program supports.</summary>
+    /// <summary>The newest format version that the member's binary supports.</summary>
     public uint NewestFormat { get; internal init; } = FormatVersion.First;
 
-    /// <summary>A hash of the ids and disk ids in its membership.</summary>
+    /// <summary>A hash of the member ids and disk ids in this member's view of the cluster membership.</summary>
     internal ulong MembersHash { get; init; }
 
-    /// <summary>The ids of the members with which it has no link.</summary>
+    /// <summary>The ids of the peers to which this member has no connection.</summary>
     internal byte[] Unlinked { get; init; } = [];
 
-    /// <summary>If it leads, the ids of the members that do not keep up.</summary>
+    /// <summary>If this member is the leader, the ids of its lagging followers.</summary>
     internal byte[] Behind { get; init; } = [];
 
-    /// <summary>What its host says about the machine.</summary>
+    /// <summary>An opaque description of the member's machine, supplied by its host with <c>OperatorRequest.DescribeHost</c>.</summary>
     internal byte[] HostReport { get; init; } = [];
 }

@@ -1,37 +1,46 @@
 namespace Quorate.Kernel;
 
-/// <summary>The bytes that a host buffers for clients, and how its share of the client memory budget is split.</summary>
-/// <remarks>Replies or requests may each use all free memory. Each has a guaranteed minimum, so neither can starve the other.</remarks>
+/// <summary>The memory that a host uses for client I/O buffers, and the limits for each kind of buffer.</summary>
+/// <remarks>
+/// Either replies or requests may use all of the free budget, but each has a guaranteed minimum, so neither can starve the other.
+/// </remarks>
 /// <param name="Replies">Replies and events that clients have not read.</param>
 /// <param name="PartialRequests">Partially received requests.</param>
 /// <param name="Other">Buffers with separate limits: queued and unread requests, logins, and connections awaiting admission.</param>
 internal readonly record struct HostBuffers(long Replies, long PartialRequests, long Other)
 {
     /// <summary>
-    /// The accounting factor for request buffers. They grow by doubling, and the discarded buffers add up to the same size again.
+    /// Partially received requests are charged at twice their size, because their buffers grow by doubling, and the discarded smaller
+    /// buffers add up to the same size again.
     /// </summary>
     public const int RequestWeight = 2;
 
-    /// <summary>The unit to which reports are rounded, so that most batches need no report.</summary>
+    /// <summary>
+    /// Buffer sizes are rounded down to a multiple of this, so that the host need not report every small change to the server.
+    /// </summary>
     private const long UnitBytes = 64 << 10;
 
-    /// <summary>How often a host polls its sockets while memory is scarce. Socket buffers drain without producing a server input.</summary>
+    /// <summary>
+    /// How often a host checks its socket buffer usage while memory is scarce. It has to poll, because no event signals that a socket
+    /// buffer has drained.
+    /// </summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The shortest time between two reports that the same slow client has read a part of its replies.</summary>
+    /// <summary>The minimum interval at which the host tells the server that a given slow client is still reading its replies.</summary>
     public static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
 
     public long Total => Replies + RequestWeight * PartialRequests + Other;
 
-    /// <summary>Returns the report for these numbers of bytes.</summary>
+    /// <summary>Rounds the given buffer sizes down to multiples of <c>UnitBytes</c>, for reporting to the server.</summary>
     public static HostBuffers Rounded(long replies, long partialRequests, long other) =>
         new(replies / UnitBytes * UnitBytes, partialRequests / UnitBytes * UnitBytes, other / UnitBytes * UnitBytes);
 
-    /// <summary>Returns how long a client may make no progress while others need its memory.</summary>
+    /// <summary>Returns how long a stalled client may keep its buffers while memory is scarce.</summary>
     public static TimeSpan StallTimeout(Settings settings) => settings.FlowControlTimeout / 4;
 
     /// <summary>
-    /// Returns the unread bytes above which a client is disconnected: the largest list reply plus the events queued after it.
+    /// Returns how many bytes of unread replies one client may accumulate before it is disconnected. The limit leaves space for the largest
+    /// getChildren reply plus the watch events queued after it.
     /// </summary>
     public static long RepliesOfOneMax(Limits limits)
     {
@@ -48,9 +57,9 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
         Math.Max((room - Replies - Other) / RequestWeight, Floor(limits, divisor: 32));
 
     /// <summary>
-    /// Returns the limit for the operating system's socket buffers, which share the budget with these in-process buffers.
+    /// Returns the limit for the operating system's socket buffers: the part of the budget that in-process buffers do not use.
     /// </summary>
-    /// <remarks>The minimum is high because socket buffers are outside the heap.</remarks>
+    /// <remarks>The guaranteed minimum can be generous, because socket buffers do not take up space in the managed heap.</remarks>
     public long SocketsMax(Limits limits, long room) => Math.Max(room - Total, Floor(limits, divisor: 2));
 
     /// <summary>Returns whether so little of the budget is free that memory must be reclaimed from stalled clients.</summary>

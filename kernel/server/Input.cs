@@ -22,7 +22,10 @@ public enum InputKind : byte
     ClientFourLetterWord,
     /// <summary>A client connection was closed by either side. This is the last input for that connection.</summary>
     ClientClosed,
-    /// <summary>A client has stopped reading its replies. The server answers only reads that were already admitted.</summary>
+    /// <summary>
+    /// A client has stopped reading its replies. Until it resumes, the server answers only the reads that it has already scheduled for this
+    /// client, and holds back the rest.
+    /// </summary>
     ClientStalled,
     /// <summary>A client has resumed reading after <see cref="ClientStalled"/>.</summary>
     ClientDrained,
@@ -36,7 +39,8 @@ public enum InputKind : byte
     /// </summary>
     ClientSasl,
     /// <summary>
-    /// An auth or SASL packet with its password removed by <see cref="ClientScheduler{TPorts}"/>. Never raw client input.
+    /// An auth or SASL packet from which <see cref="ClientScheduler{TPorts}"/> has removed the plaintext password. A host must never
+    /// deliver unprocessed client bytes with this kind.
     /// </summary>
     ClientAuth,
     /// <summary>The host has more inputs queued after this batch; <see cref="Input.Subject"/> is a <see cref="QueuedInputs"/>.</summary>
@@ -44,13 +48,14 @@ public enum InputKind : byte
     /// <summary>The host rejected client connections because of a limit; <see cref="Input.Subject"/> is the count.</summary>
     ClientsRefused,
     /// <summary>
-    /// The host has started (<see cref="Input.Subject"/> is 1) or stopped (0) holding back new connections. While they are held back, the
-    /// cluster postpones session expiry (docs/design/sessions.md#postponed-expiry).
+    /// The host has started (<see cref="Input.Subject"/> is 1) or stopped (0) holding back new connections because of overload. Meanwhile
+    /// the cluster postpones session expiry, since the waiting clients may be trying to resume their sessions
+    /// (docs/design/sessions.md#postponed-expiry).
     /// </summary>
     ClientsWait,
-    /// <summary>The state of the host's admission gate, for the metrics; the bytes are an internal record.</summary>
+    /// <summary>Statistics about the host's queue of new connections, for the metrics; the bytes are an <c>AdmissionReport</c>.</summary>
     Admission,
-    /// <summary>The memory that the host retains for clients has changed; the bytes are an internal record.</summary>
+    /// <summary>The amount of memory in the host's client I/O buffers has changed; the bytes are a <c>HostBuffers</c> value.</summary>
     HostBuffers,
     /// <summary>A client that is still <see cref="ClientStalled"/> has read some of its replies.</summary>
     ClientProgressed,
@@ -105,12 +110,13 @@ public enum OperatorRequest : ulong
     /// <summary>Pause or resume proposals from this member's clients. The one-byte payload is the duration in units of 100 ms.</summary>
     PauseWrites = 14,
     /// <summary>
-    /// Report the members listed in this server's file to the autopilot. The payload is an internal record, or empty if there is no file.
+    /// Pass the desired membership from this server's members file to the autopilot, which reconfigures the cluster to match it. The
+    /// payload is an internal record, or empty if there is no members file.
     /// </summary>
     WantMembers = 15,
     /// <summary>
-    /// Report to the autopilot which connected servers are also reachable at their addresses. Each byte is a server ID. Resend this request
-    /// periodically.
+    /// Tell the autopilot which of the connected servers the host could also reach at their advertised addresses. Each payload byte is a
+    /// server ID. Resend this request periodically.
     /// </summary>
     ConfirmAddresses = 16,
 }
@@ -125,7 +131,10 @@ public readonly ref struct Input
     public required ClockReading Now { get; init; }
     /// <summary>Gets or initializes the kind of input.</summary>
     public required InputKind Kind { get; init; }
-    /// <summary>Gets or initializes the ID of the member or connection, the ticket, or the request, depending on the kind.</summary>
+    /// <summary>
+    /// Gets or initializes what the input refers to. Depending on <c>Kind</c>, this is for example a member ID, a connection ID, a disk
+    /// request's ticket, or an <c>OperatorRequest</c>.
+    /// </summary>
     public ulong Subject { get; init; }
     /// <summary>Gets or initializes the result of a disk request, for <see cref="InputKind.DiskDone"/>.</summary>
     public DiskOutcome Outcome { get; init; }

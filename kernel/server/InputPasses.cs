@@ -1,26 +1,36 @@
 namespace Quorate.Kernel;
 
-/// <summary>The inputs that still wait in a host at the end of a batch.</summary>
+/// <summary>
+/// Tells the server whether the host still has undelivered inputs at the end of a batch, so that it does not expire sessions whose pings
+/// are still queued.
+/// </summary>
 internal enum QueuedInputs : byte
 {
-    /// <summary>No input waits.</summary>
+    /// <summary>The host's queues are empty.</summary>
     Empty,
-    /// <summary>Inputs wait, and a new pass through them begins. The inputs of the pass before have been delivered.</summary>
+    /// <summary>The host has worked through its previous backlog. The inputs that are queued now form the next pass.</summary>
     NewPass,
-    /// <summary>Inputs of the current pass still wait.</summary>
+    /// <summary>The host is still working through the inputs that were queued when the current pass began.</summary>
     SamePass,
 }
 
-/// <summary>The passes of a busy host through its waiting inputs (docs/design/sessions.md#late-hosts).</summary>
+/// <summary>
+/// Tracks a busy host's progress through its input backlog, so that the leader does not expire a session whose ping is still queued
+/// (docs/design/sessions.md#late-hosts).
+/// </summary>
 /// <remarks>
-/// Under load the queues are never empty. A pass ends when the inputs that were queued at its beginning have been taken, and each
-/// connection has had a turn after that. One turn is enough, because any frame touches its session.
+/// Under load the queues are never empty, so progress is measured in passes. A pass ends when all inputs that were queued at its start have
+/// been dequeued, and every waiting connection has then had one round-robin turn. One turn is enough, because any frame keeps its session
+/// alive.
 /// </remarks>
 internal struct InputPasses
 {
     private int _inputsLeft, _turnsLeft;
 
-    /// <summary>Counts a batch. Unless the result is empty, deliver it as the last input: <see cref="InputKind.QueuedInputs"/>.</summary>
+    /// <summary>
+    /// Records a batch's progress through the backlog. Unless the result is <c>Empty</c>, deliver it to the server as the batch's last
+    /// input, with the kind <see cref="InputKind.QueuedInputs"/>.
+    /// </summary>
     /// <param name="taken">The inputs that the batch took from the host's queue.</param>
     /// <param name="queued">The inputs that remain in that queue.</param>
     /// <param name="served">The turns that connections had in the batch.</param>

@@ -14,7 +14,7 @@ namespace Quorate.Kernel;
 /// </remarks>
 public sealed record Limits
 {
-    /// <summary>The initial read window: how many reads a new connection may have admitted simultaneously.</summary>
+    /// <summary>The initial read window: how many of a new connection's pipelined reads may be scheduled for answering at once.</summary>
     internal const int InitialReadWindow = 2;
 
     /// <summary>The largest allowed value of <see cref="FrameBytes"/>.</summary>
@@ -41,19 +41,20 @@ public sealed record Limits
     public int ConnectionsPerAddress { get; init; } = 60;
 
     /// <summary>
-    /// The maximum number of concurrent client TLS handshakes. At the limit, the oldest is aborted if it is taking too long; otherwise the
-    /// new one waits. Enforced by the host.
+    /// The maximum number of concurrent client TLS handshakes. At the limit, the oldest handshake is aborted if it is taking too long;
+    /// otherwise the new connection waits. Enforced by the host.
     /// </summary>
     internal int TlsHandshakes { get; init; } = 512;
 
     /// <summary>
-    /// The maximum number of concurrent handshakes on the peer port, from members or others. At the limit, the oldest is aborted if it is
-    /// taking too long; otherwise the new one is. Enforced by the host.
+    /// The maximum number of concurrent handshakes on the peer port, including those of non-members. At the limit, the oldest handshake is
+    /// aborted if it is taking too long; otherwise the new connection is closed. Enforced by the host.
     /// </summary>
     internal int PeerHandshakes { get; init; } = 256;
 
     /// <summary>
-    /// The maximum number of SASL packets evaluated concurrently, since Kerberos may block. Others wait. Enforced by the host.
+    /// The maximum number of SASL packets that are evaluated concurrently; further packets wait. A limit is needed because a Kerberos call
+    /// can block its thread. Enforced by the host.
     /// </summary>
     internal int SaslExchanges { get; init; } = 16;
 
@@ -61,8 +62,9 @@ public sealed record Limits
     internal int HttpConnections { get; init; } = 128;
 
     /// <summary>
-    /// File descriptors reserved for files and peer links; links may use half of them. A client connection that would need one is closed
-    /// immediately. Null means an eighth of the process limit, clamped to between 64 and 1024. Enforced by the host.
+    /// The number of file descriptors reserved for data files and peer connections; peers may use at most half of them. A client connection
+    /// that would cut into this reserve is closed immediately. Null means an eighth of the process limit, clamped to between 64 and 1024.
+    /// Enforced by the host.
     /// </summary>
     internal int? ReservedDescriptors { get; init; }
 
@@ -102,12 +104,16 @@ public sealed record Limits
     internal long QueuedRequestBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// Bytes of read replies per connection and batch; the last reply may exceed it. Further reads wait for the next batch. While the
-    /// client does not read its replies, no further read is answered. Syncs of all connections beyond these bytes are answered as reads.
+    /// The soft limit on read reply bytes per connection in one batch. Once it is reached, the connection's remaining reads wait for the
+    /// next batch. The same value limits the total size of the sync replies that a batch sends immediately; further syncs are queued like
+    /// reads.
     /// </summary>
     internal int AnswerBytesPerBatch { get; init; } = 128 << 10;
 
-    /// <summary>The maximum read window: how many reads a connection may have admitted simultaneously, regardless of reply size.</summary>
+    /// <summary>
+    /// The maximum read window: how many of a connection's pipelined reads may be scheduled for answering at once, however small their
+    /// replies are.
+    /// </summary>
     internal int ReadWindowMax { get; init; } = 256;
 
     /// <summary>
@@ -124,7 +130,8 @@ public sealed record Limits
     public int ListBytes { get; init; } = 64 << 20;
 
     /// <summary>
-    /// The largest list reply that is sent regardless of free memory, in bytes. Only getChildren can return a longer list.
+    /// The size in bytes up to which a list of children or ephemerals is never rejected for lack of memory. A longer list can be returned
+    /// only by a standalone getChildren, and only if enough memory is free.
     /// </summary>
     internal int ShortListBytes => (int)Math.Min(ListBytes, Math.Max(FrameBytes, Math.Min(ClientBytes / 20, 16 << 20)));
 
@@ -132,37 +139,45 @@ public sealed record Limits
     internal int CachedListBytes { get; init; } = 1024;
 
     /// <summary>
-    /// Lines of the answer to a four-letter word that lists connections, sessions or watches. Further lines are left out. The last line
-    /// says how many.
+    /// The maximum number of lines in the response to a four-letter word that lists connections, sessions or watches. Further lines are
+    /// omitted, and a final line gives their number.
     /// </summary>
     internal int ListingLines { get; init; } = 50_000;
 
     /// <summary>The maximum size of a four-letter word listing, in bytes. Further lines are omitted.</summary>
     internal int ListingBytes { get; init; } = 4 << 20;
 
-    /// <summary>The client frame limit per batch. Once it is reached, no further connection gets a turn.</summary>
+    /// <summary>
+    /// The limit on client frames delivered per batch. Once it is reached, the remaining connections wait for the next batch.
+    /// </summary>
     internal int FramesPerBatch { get; init; } = 512;
 
-    /// <summary>Entries applied per batch. Further entries wait for the next batch, so that other requests run in between.</summary>
+    /// <summary>
+    /// The maximum number of log entries applied per batch. The rest wait for the next batch, so that other requests can run in between.
+    /// </summary>
     internal int EntriesPerBatch { get; init; } = 1024;
 
     /// <summary>
-    /// Work of the entries applied per batch: items visited, and units of 64 bytes touched (docs/design/limits.md#work). At the limit,
-    /// further entries wait for the next batch.
+    /// The limit on CPU work for applying entries in one batch. One unit is one item visited or 64 bytes touched
+    /// (docs/design/limits.md#work). At the limit, the remaining entries wait for the next batch.
     /// </summary>
     internal int WorkPerBatch { get; init; } = 1 << 16;
 
-    /// <summary>Bytes of proposed but uncommitted entries. Beyond it, the server stops reading from connections that write.</summary>
+    /// <summary>
+    /// The maximum total size of proposed but uncommitted entries, in bytes. Over the limit, the server stops reading from connections that
+    /// send writes.
+    /// </summary>
     internal long UncommittedBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The smallest size of the write window in bytes (docs/design/flow.md#the-write-window). Only the simulator sets it.
+    /// The minimum size in bytes of the write window, the adaptive limit on writes that a member has proposed but not yet applied
+    /// (docs/design/flow.md#the-write-window). Only the simulator changes it.
     /// </summary>
     internal int WriteWindowFloor { get; init; } = 32 << 10;
 
     /// <summary>
-    /// Bytes of entries that are acknowledged but not flushed, if <see cref="Settings.FlushBeforeReply"/> is false. Beyond it, replies wait
-    /// for the disk.
+    /// The maximum total size of entries that are acknowledged but not yet flushed, when <see cref="Settings.FlushBeforeReply"/> is false.
+    /// Over the limit, replies wait for the flush.
     /// </summary>
     internal long UnflushedBytes { get; init; } = 16L << 20;
 
@@ -173,18 +188,23 @@ public sealed record Limits
 
     /// <summary>
     /// Gets or initializes the maximum size of a frame that this member sends to its peers, in bytes. Entries, commands and snapshots are
-    /// sent in chunks of up to this size, except for a single larger entry that originated on another member.
+    /// sent in chunks of up to this size. A frame exceeds it only to carry a single entry that was proposed by a member with a higher
+    /// limit.
     /// </summary>
     public int PeerFrameBytes { get; init; } = 2 << 20;
 
     /// <summary>Unacknowledged append frames per follower. At the limit, the leader waits for the follower.</summary>
     internal int InflightFrames { get; init; } = 64;
 
-    /// <summary>Bytes of unacknowledged entries per follower, and of its forwarded proposals that the leader's log still lacks.</summary>
+    /// <summary>
+    /// The maximum bytes of unacknowledged entries that the leader sends to one follower. It also limits the proposals that a follower has
+    /// forwarded and that the leader has not yet appended.
+    /// </summary>
     internal int InflightBytes { get; init; } = 8 << 20;
 
     /// <summary>
-    /// The smallest size of the replication window in bytes (docs/design/consensus.md#the-replication-window). Only the simulator sets it.
+    /// The minimum size in bytes of the replication window, the adaptive limit on entries in transit to one follower
+    /// (docs/design/consensus.md#the-replication-window). Only the simulator changes it.
     /// </summary>
     internal int ReplicationWindowFloor { get; init; } = 32 << 10;
 
@@ -203,22 +223,22 @@ public sealed record Limits
     public int WatchesPerConnection { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// Gets or initializes the maximum number of notifications per transaction. Once it is exceeded, the remaining watchers are
-    /// disconnected. Their sessions survive, and the clients restore their watches. A run of events that several watchers share counts in
-    /// full for the first, and as one notification for each of the others.
+    /// Gets or initializes the maximum number of watch notifications per transaction. Once it is exceeded, the remaining watchers are
+    /// disconnected. Their sessions survive, and the clients restore their watches. If several watchers receive the same sequence of
+    /// events, every event is counted for the first watcher, but each additional watcher adds only one to the count.
     /// </summary>
     public int NotificationsPerTransaction { get; init; } = 250_000;
 
     /// <summary>
-    /// Bytes of the events of one transaction, each counted once however many watchers get it. Beyond it, the connections of further
-    /// watchers are closed, as for <see cref="NotificationsPerTransaction"/>. It also limits all delayed events together: further ones are
-    /// sent at once.
+    /// The maximum total size of one transaction's watch events, counting each event once regardless of how many watchers receive it. Over
+    /// the limit, the remaining watchers are disconnected, as for <see cref="NotificationsPerTransaction"/>. The same value caps the total
+    /// size of delayed events; once it is reached, further events are sent without delay.
     /// </summary>
     internal long NotificationBytesPerTransaction { get; init; } = 32 << 20;
 
     /// <summary>
-    /// The minimum size of a child list, in bytes, for which watch events may be delayed by up to a second
-    /// (docs/design/watches.md#delayed-events).
+    /// Child watch events may be delayed by up to a second if the znode's child list has at least this many bytes, so that watchers reread
+    /// a large list less often (docs/design/watches.md#delayed-events).
     /// </summary>
     internal int PacedListBytes { get; init; } = 4096;
 
@@ -226,14 +246,15 @@ public sealed record Limits
     internal int PacedWatchers { get; init; } = 4;
 
     /// <summary>
-    /// The combined rate at which a znode's watchers may reread its child list before their events are delayed. The delay also slows a
-    /// queue whose next change waits for the event, so the rate must be high enough to be a real load. Only the simulator sets it.
+    /// The total rate, in bytes per second, at which a znode's watchers may reread its child list before the server delays their watch
+    /// events. It is set high so that only real overload causes delays, because they also slow down recipes such as queues, which wait for
+    /// each event before making the next change. Only the simulator changes it.
     /// </summary>
     internal int PacedBytesPerSecond { get; init; } = 16 << 20;
 
     /// <summary>
-    /// The maximum number of entries of long ACLs that are checked to notify the watchers of one transaction. Each distinct set of
-    /// identities needs its own check. At the limit, watchers that need another check are disconnected. Their sessions survive.
+    /// Limits the cost of checking watchers' read permission for one transaction, counted in entries scanned in long ACLs. Watchers with
+    /// the same identities share one check. At the limit, watchers that would need another check are disconnected. Their sessions survive.
     /// </summary>
     internal int AclEntriesPerTransaction { get; init; } = 1_000_000;
 
@@ -259,7 +280,10 @@ public sealed record Limits
     /// </remarks>
     public long StateBytes { get; init; } = 24L << 30;
 
-    /// <summary>Whether a member releases its state for each received snapshot, however small. Only the simulator sets it.</summary>
+    /// <summary>
+    /// Forces a member to free its current tree before it loads a snapshot received from the leader. Normally it does so only if the two
+    /// trees do not fit in memory together. Only the simulator sets it.
+    /// </summary>
     internal bool HoldsOneState { get; init; }
 
     /// <summary>Gets or initializes the maximum number of znodes. Creating more fails with QuotaExceeded. Replicated.</summary>
@@ -272,8 +296,8 @@ public sealed record Limits
     public long DataBytes { get; init; } = 24L << 30;
 
     /// <summary>
-    /// Gets or initializes the maximum path depth; /a/b has depth 2. Creating a deeper znode fails with QuotaExceeded. Watch events and
-    /// quota checks traverse every level of a path. Replicated.
+    /// Gets or initializes the maximum path depth; /a/b has depth 2. Creating a deeper znode fails with QuotaExceeded. The limit bounds the
+    /// cost of watch events and quota checks, which visit every ancestor of a znode. Replicated.
     /// </summary>
     public int PathDepth { get; init; } = 256;
 
@@ -292,21 +316,25 @@ public sealed record Limits
     /// </summary>
     public int MultiOperations { get; init; } = int.MaxValue;
 
-    /// <summary>Bytes of a snapshot on their way to the disk, or to another member. At the limit, the snapshot waits.</summary>
+    /// <summary>
+    /// The maximum bytes of snapshot data in flight to the disk or to another member. At the limit, writing or sending the snapshot pauses.
+    /// </summary>
     internal int SnapshotBytesInFlight { get; init; } = 4 << 20;
 
     /// <summary>
-    /// The extra bytes that a snapshot waiting for the disk may buffer for znodes that are about to change. At the limit, applying entries
-    /// pauses.
+    /// While a snapshot is being written, znodes that it has not reached yet must be saved before they are modified. This limits the extra
+    /// bytes buffered for them when the disk falls behind. At the limit, applying entries pauses.
     /// </summary>
     internal int SnapshotOverflowBytes { get; init; } = Trees.TreeCursor.OverflowBytes;
 
-    /// <summary>The last value of the zxid counter. The next entry needs a new term.</summary>
+    /// <summary>
+    /// The maximum value of the zxid counter (the low 32 bits). Once it is reached, a new term must begin, which resets the counter.
+    /// </summary>
     internal uint ZxidCounter { get; init; } = uint.MaxValue;
 
     /// <summary>
-    /// The value with which the sequence counter of a new container begins. It is not replicated, so only the simulator sets it: equally
-    /// on all members, to reach the end of the counter.
+    /// The initial sequence counter of a new container znode. The simulator raises it to test counter exhaustion. It is not replicated, so
+    /// it must be the same on all members.
     /// </summary>
     internal int FirstSequenceNumber { get; init; }
 

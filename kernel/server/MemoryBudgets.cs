@@ -1,10 +1,15 @@
 namespace Quorate.Kernel;
 
 /// <summary>Splits the process memory into budgets for the tree, the clients and the log buffers.</summary>
-/// <remarks>The tree can use 1.4 times its accounted size. The shares are chosen to fit even then (docs/design/limits.md#memory).</remarks>
+/// <remarks>
+/// The tree's actual memory use can reach 1.4 times the size that is charged to its budget. The budgets leave enough headroom for that
+/// (docs/design/limits.md#memory).
+/// </remarks>
 internal static class MemoryBudgets
 {
-    /// <summary>The bytes for the runtime, and for buffers that hold a few requests however small the memory is.</summary>
+    /// <summary>
+    /// The bytes set aside before memory is divided into budgets: for the .NET runtime, and for buffers with a fixed minimum size.
+    /// </summary>
     private const long Reserved = 40 << 20;
 
     /// <summary>Scales the default limits to the available memory, while still allowing for the maximum frame size.</summary>

@@ -18,6 +18,8 @@ public interface IPorts
     /// <summary>Stops or resumes reading from a connection.</summary>
     void Throttle(ConnectionId connection, bool isThrottled);
 
-    /// <summary>Starts any of the six kinds of disk request. Completion is reported later as <see cref="InputKind.DiskDone"/>.</summary>
+    /// <summary>
+    /// Starts a disk operation, such as a read, write or flush. The host reports its completion later as <see cref="InputKind.DiskDone"/>.
+    /// </summary>
     void Disk(in Effect request, ReadOnlySpan<byte> bytes);
 }

@@ -23,10 +23,12 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>The queued inputs, oldest first.</summary>
     internal Queue<(InputKind Kind, byte[]? Buffer, int Length)> Waiting { get; } = new(0);
 
-    /// <summary>How many bytes of the first input have been delivered.</summary>
+    /// <summary>How many bytes of the oldest buffer in <c>Waiting</c> have already been delivered to the server.</summary>
     internal int Position { get; set; }
 
-    /// <summary>Whether the first frame was delivered. No other is delivered before the reply.</summary>
+    /// <summary>
+    /// Whether the first frame, the ConnectRequest, has been delivered. Later frames are held back until the server has answered it.
+    /// </summary>
     internal bool HasDeliveredFirst { get; set; }
 
     internal bool HasReply { get; set; }
@@ -34,10 +36,13 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>Whether the server has throttled the connection.</summary>
     internal bool IsThrottled { get; set; }
 
-    /// <summary>Whether reading is paused until this queue is empty, because all queues together are too large.</summary>
+    /// <summary>
+    /// Whether reading is paused because the queued requests of all connections exceeded <c>Limits.QueuedRequestBytes</c>. The pause ends
+    /// when this connection's queue is empty.
+    /// </summary>
     internal bool IsPausedForTotal { get; set; }
 
-    /// <summary>Whether the server was told, or will be in the next batch, that the client does not read its replies.</summary>
+    /// <summary>Whether the client has stopped reading its replies. The server has been notified, or will be in the next batch.</summary>
     internal bool IsStalled { get; set; }
 
     /// <summary>Whether the client gave up before its ConnectRequest was delivered. All its frames are dropped.</summary>
@@ -48,7 +53,10 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>Whether a SASL packet is being evaluated. Later inputs wait.</summary>
     internal bool AwaitsSasl { get; set; }
 
-    /// <summary>Whether the host reads no further until it is told that the queued frames are handled.</summary>
+    /// <summary>
+    /// Whether the host has stopped reading from this connection until <c>IClientPorts.Handled</c> reports that the server has handled its
+    /// queued frames.
+    /// </summary>
     internal bool AwaitsHandled { get; set; }
 
     /// <summary>Whether the connection's close event was received.</summary>

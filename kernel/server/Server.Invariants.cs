@@ -2,10 +2,16 @@ namespace Quorate.Kernel;
 
 public sealed partial class Server
 {
-    /// <summary>Roughly how many items <see cref="CheckInvariants"/> visits. Callers check a large state less often.</summary>
+    /// <summary>
+    /// An estimate of how many items <see cref="CheckInvariants"/> visits, so that callers can run the check less often when it is
+    /// expensive.
+    /// </summary>
     internal long CheckedItems => Items.Count + (_lifecycle.IsRecovered ? _context.Front.ItemCount + _context.Front.Connections.Slots : 0);
 
-    /// <summary>Checks all parts but the tree, between two batches (docs/design/invariants.md). No production host calls it.</summary>
+    /// <summary>
+    /// Checks the invariants of all components except the znode tree (docs/design/invariants.md). Call it between batches. It is not used
+    /// in production.
+    /// </summary>
     /// <exception cref="BrokenInvariantException">The state is inconsistent.</exception>
     internal void CheckInvariants()
     {
@@ -33,16 +39,21 @@ public sealed partial class Server
         CheckDeadline();
     }
 
-    /// <summary>Checks what is too large for <see cref="CheckInvariants"/>: the tree, the digests and a latency histogram.</summary>
+    /// <summary>
+    /// Runs the checks that are too expensive for <see cref="CheckInvariants"/>: those of the tree, the digests and a latency histogram.
+    /// </summary>
     internal void CheckContent()
     {
         Machine.CheckContent();
         _context.Front?.Statistics.Requests.CheckInvariants();
     }
 
-    /// <summary>Checks that a serving member retains nothing of its former clients (docs/design/invariants.md#the-baseline).</summary>
+    /// <summary>
+    /// Checks for leaks: once all clients are gone, a serving member must hold no sessions, pending work or unreferenced files
+    /// (docs/design/invariants.md#the-baseline).
+    /// </summary>
     /// <param name="files">The files in the data directory.</param>
-    /// <exception cref="BrokenInvariantException">Something is left, or the member has not settled yet.</exception>
+    /// <exception cref="BrokenInvariantException">Something has leaked, or the member is not idle yet.</exception>
     internal void CheckBaseline(ReadOnlySpan<DiskFile> files)
     {
         Invariant.Holds(Machine.Sessions.Count == 0 && Machine.Tree.EphemeralCount == 0);
@@ -62,7 +73,10 @@ public sealed partial class Server
         }
     }
 
-    /// <summary>Checks that <see cref="NextDeadline"/> covers all pending work. Unrelated inputs usually mask a missing deadline.</summary>
+    /// <summary>
+    /// Checks that <see cref="NextDeadline"/> wakes the server in time for all pending work. A forgotten deadline would otherwise go
+    /// unnoticed, because unrelated inputs usually wake the server anyway.
+    /// </summary>
     private void CheckDeadline()
     {
         var now = _context.Now.Instant;

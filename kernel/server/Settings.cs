@@ -39,12 +39,12 @@ public sealed record Settings
     public TimeSpan MaxSessionTimeout { get; init; } = TimeSpan.FromSeconds(40);
 
     /// <summary>
-    /// The session timeout from which flow control derives its timeouts. It is capped because some systems set
-    /// <see cref="MaxSessionTimeout"/> to many hours, and no client should wait that long for another client's memory.
+    /// The base value for flow control timeouts: <see cref="MaxSessionTimeout"/>, up to a cap. Some deployments allow session timeouts of
+    /// many hours, and without the cap a stalled client could hold memory that others need for that long.
     /// </summary>
     internal TimeSpan FlowControlTimeout => MaxSessionTimeout < FlowControlTimeoutMax ? MaxSessionTimeout : FlowControlTimeoutMax;
 
-    /// <summary>The limit of <see cref="FlowControlTimeout"/>: the longest session timeout of a default zoo.cfg.</summary>
+    /// <summary>The cap on <see cref="FlowControlTimeout"/>. It equals the maximum session timeout of a default zoo.cfg.</summary>
     internal TimeSpan FlowControlTimeoutMax { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>
@@ -53,13 +53,15 @@ public sealed record Settings
     /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The delay after which the next confirmation round or touch report is sent even if the previous one is unanswered.</summary>
+    /// <summary>
+    /// How long a member waits for the response to a ReadIndex round or a session activity report before it sends the next one anyway.
+    /// </summary>
     internal TimeSpan PipelineInterval => HeartbeatInterval / 20;
 
     /// <summary>Gets or initializes the minimum time that a member waits without a leader before starting an election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The largest adaptive election timeout, for slow machines, disks or networks: eight times the configured one.</summary>
+    /// <summary>The upper bound of the election timeout, which grows automatically when machines, disks or networks are slow.</summary>
     internal TimeSpan ElectionTimeoutMax => 8 * ElectionTimeout;
 
     /// <summary>
@@ -68,7 +70,9 @@ public sealed record Settings
     /// </summary>
     public TimeSpan LeaderlessTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>The limit to which <see cref="LeaderlessTimeout"/> grows with the election timeout.</summary>
+    /// <summary>
+    /// The upper bound of the effective <see cref="LeaderlessTimeout"/>, which grows along with the adaptive election timeout.
+    /// </summary>
     internal TimeSpan LeaderlessTimeoutMax => LeaderlessTimeout * 5 / 3;
 
     /// <summary>Gets or initializes the time within which a new connection must send its ConnectRequest.</summary>
@@ -141,21 +145,28 @@ public sealed record Settings
     /// </summary>
     public bool StandaloneEnabled { get; init; } = true;
 
-    /// <summary>Whether this member, while it leads, changes the membership by itself (docs/design/autopilot.md).</summary>
+    /// <summary>Whether this member, when it is the leader, reconfigures the cluster automatically (docs/design/autopilot.md).</summary>
     internal bool Autopilot { get; init; }
 
     /// <summary>
-    /// The name of the desired members file; null for none. If it is set, a reconfig request cannot change members or roles.
+    /// The name of the file that lists the desired cluster members, or null. If it is set, the file controls the membership, and a reconfig
+    /// request cannot change members or roles.
     /// </summary>
     internal string? MembersFile { get; init; }
 
     /// <summary>Whether this server may bootstrap a new cluster from <see cref="Ensemble"/>. Otherwise it can only join one.</summary>
     internal bool MayFoundEnsemble { get; init; } = true;
 
-    /// <summary>Whether this server's line in <see cref="Ensemble"/> is from its data directory: the configuration has none.</summary>
+    /// <summary>
+    /// Whether this server's own entry in <see cref="Ensemble"/> was loaded from its data directory, because the configuration has no
+    /// server.N line for it.
+    /// </summary>
     internal bool IsOwnLineStored { get; init; }
 
-    /// <summary>The time for which an empty server must run at the address of a member before the autopilot accepts it.</summary>
+    /// <summary>
+    /// How long a server with an empty data directory must run at a member's address before the autopilot accepts it as that member's
+    /// replacement.
+    /// </summary>
     internal TimeSpan NewDiskStableTime { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The minimum interval between two disk replacements that the autopilot accepts for the same member.</summary>
@@ -179,7 +190,10 @@ public sealed record Settings
     /// <summary>The sasl identities with superuser rights.</summary>
     internal IReadOnlyList<string> SuperSasl { get; init; } = [];
 
-    /// <summary>Whether a client whose SASL exchange fails is served without a sasl identity, unless that is required.</summary>
+    /// <summary>
+    /// Whether a client may continue without a sasl identity after its SASL authentication fails. It has no effect if SASL authentication
+    /// is required.
+    /// </summary>
     internal bool ServesAfterFailedSasl { get; init; }
 
     /// <summary>Gets or initializes the hash algorithm for the digest scheme: SHA1 (ZooKeeper's default), SHA256 or SHA512.</summary>
@@ -208,11 +222,16 @@ public sealed record Settings
     /// <summary>The output lines of the four-letter word conf, as key=value.</summary>
     internal IReadOnlyList<string> ConfLines { get; init; } = [];
 
-    /// <summary>Whether the journal has a directory of its own. Otherwise conf shows the size of all files for both directories.</summary>
+    /// <summary>
+    /// Whether the journal is in a separate directory from the snapshots. If not, the four-letter word <c>conf</c> reports their combined
+    /// size as both dataDirSize and dataLogSize.
+    /// </summary>
     internal bool HasJournalDirectory { get; init; }
 
     /// <summary>Returns <see cref="ConfLines"/> with the current directory sizes and peer type filled in.</summary>
-    /// <param name="mode">The mode, as in srvr. A reconfig may have changed the role of the server line.</param>
+    /// <param name="mode">
+    /// The server's current mode, as <c>srvr</c> reports it. After a reconfig, it may differ from the configured role.
+    /// </param>
     /// <param name="diskBytes">The sizes of the files, in bytes.</param>
     internal IReadOnlyList<string> CurrentConfLines(string mode, (long Snapshots, long Journal) diskBytes)
     {
@@ -232,15 +251,21 @@ public sealed record Settings
     internal IReadOnlyList<string> EnviLines { get; init; } = [];
 
     /// <summary>
-    /// The end of the rollback window. Until then, new sessions get passwords that ZooKeeper accepts, so that they survive an export.
-    /// Anyone can compute these passwords. Only the leader's clock and setting are used.
+    /// The end of the period in which a migration from ZooKeeper can be rolled back without losing sessions. Until then, new sessions get
+    /// ZooKeeper-compatible passwords, which anyone can compute. Only the leader's clock and its value of this setting matter.
     /// </summary>
     internal WallTime RollbackWindowEnd { get; init; }
 
-    /// <summary>Whether the host reports <see cref="Server.Readiness"/>, for which a follower may have to ask the leader.</summary>
+    /// <summary>
+    /// Whether the server keeps <see cref="Server.Readiness"/> up to date for the host. This can cost a follower extra requests to the
+    /// leader.
+    /// </summary>
     internal bool TracksReadiness { get; init; }
 
-    /// <summary>Whether the server starts by following ZooKeeper's log, on a data directory imported for a takeover.</summary>
+    /// <summary>
+    /// Whether the server starts by replaying the transaction log of a running ZooKeeper cluster, in order to take over from it later. Its
+    /// data directory must have been imported for that purpose.
+    /// </summary>
     internal bool FollowsZooKeeper { get; init; }
 
     /// <summary>The newest format version that the server accepts in data directories and from peers. Tests raise it.</summary>

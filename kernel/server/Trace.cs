@@ -18,13 +18,15 @@ public enum LogSeverity : byte
 /// <summary>Represents an observer of the server. The kernel never depends on it.</summary>
 public interface ITrace
 {
-    /// <summary>Writes a message to the operator's log. Never called once per successful request.</summary>
+    /// <summary>Writes a message to the operator's log. The server does not log individual successful requests.</summary>
     /// <param name="level">The severity.</param>
     /// <param name="subject">The related connection, or 0 for none.</param>
     /// <param name="text">The message. It names what is affected and, for a problem, the remedy.</param>
     void Log(LogSeverity level, ulong subject, string text);
 
-    /// <summary>Whether <see cref="Applied"/> is called. It costs a digest of the state for each entry.</summary>
+    /// <summary>
+    /// Whether the server should call <see cref="Applied"/>. This is opt-in because it requires a state digest after every entry.
+    /// </summary>
     internal bool SeesEntries => false;
 
     /// <summary>Reports a change in this member's role, term or leader.</summary>
@@ -36,31 +38,40 @@ public interface ITrace
     /// <summary>Whether <see cref="Committed"/> is called.</summary>
     internal bool SeesCommits => false;
 
-    /// <summary>Reports an entry that is known to be committed: once per entry, in order, with the chained checksum after it.</summary>
+    /// <summary>
+    /// Reports a committed entry. Called once per entry, in log order. <paramref name="chain"/> is the cumulative checksum of the log up to
+    /// and including the entry.
+    /// </summary>
     internal void Committed(LogIndex index, Term term, ulong chain) { }
 
     /// <summary>
-    /// Reports that a snapshot up to an entry has replaced the state. Earlier entries that were not applied are never applied by this
-    /// member.
+    /// Reports that this member has replaced its state with a snapshot taken at the given index. It skips any entries up to that index that
+    /// it had not yet applied.
     /// </summary>
     internal void Installed(LogIndex index, Zxid zxid, Digest digest) { }
 
-    /// <summary>Reports that uncommitted entries after an index were removed, because they contradict the leader's log.</summary>
+    /// <summary>
+    /// Reports that the uncommitted entries after <paramref name="keep"/> were removed, because they conflict with the leader's log.
+    /// </summary>
     internal void Truncated(LogIndex keep) { }
 
-    /// <summary>Reports that a client at an address and port has opened or resumed a session at this member.</summary>
+    /// <summary>Reports that the client at the given endpoint has opened or resumed a session on this member.</summary>
     internal void SessionConnected(SessionId session, ReadOnlySpan<byte> endpoint, int timeoutMilliseconds) { }
 
-    /// <summary>Reports that a session's connection has closed, unless the client only read and then closed its session.</summary>
+    /// <summary>
+    /// Reports that a session's connection has closed. Not called for a client that made no writes and closed its session cleanly.
+    /// </summary>
     internal void SessionDisconnected(SessionId session, ReadOnlySpan<byte> endpoint, bool hasWritten) { }
 
-    /// <summary>Reports that this leader has decided to close a silent session.</summary>
+    /// <summary>
+    /// Reports that this leader has decided to expire a session because its client has not been heard from within the timeout.
+    /// </summary>
     internal void SessionTimedOut(SessionId session) { }
 
-    /// <summary>Reports that this leader hands over because of priorities.</summary>
+    /// <summary>Reports that this leader is transferring leadership because of the members' configured priorities.</summary>
     internal void HandsOver(ServerId successor) { }
 
-    /// <summary>Reports that this leader hands over because its links are degraded.</summary>
+    /// <summary>Reports that this leader is transferring leadership because its connections to other voters have become slow.</summary>
     internal void HandsOverForLinks(ServerId successor) { }
 
     internal void Applied(in AppliedEntry entry) { }
@@ -77,7 +88,7 @@ internal readonly ref struct AppliedEntry
 {
     public required LogIndex Index { get; init; }
 
-    /// <summary>The term of the leader that appended it.</summary>
+    /// <summary>The term of the leader that appended the entry.</summary>
     public required Term Term { get; init; }
 
     /// <summary>The leader's clock when it appended the entry; the source of ctime and mtime.</summary>
@@ -85,7 +96,9 @@ internal readonly ref struct AppliedEntry
 
     internal Command Command { get; init; }
 
-    /// <summary>The result; null if the command was out of sequence and changed nothing.</summary>
+    /// <summary>
+    /// The command's result code; null if the command was skipped because it reached the log out of order or as a duplicate.
+    /// </summary>
     public required ErrorCode? Answer { get; init; }
 
     /// <summary>The last zxid after the entry.</summary>

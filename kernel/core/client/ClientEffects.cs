@@ -21,22 +21,25 @@ internal enum ClientEffectKind : byte
 internal readonly record struct ClientEffect
 {
     public required ClientEffectKind Kind { get; init; }
-    /// <summary>The number of the connection or request.</summary>
+    /// <summary>The connection number for Connect, Send and Close, or the caller's request number for Completed.</summary>
     public ulong Subject { get; init; }
-    /// <summary>The position of the bytes in the arena.</summary>
+    /// <summary>Where this effect's payload (frames, a reply body or a path) is stored in the arena of <c>ClientEffects</c>.</summary>
     public Slice Bytes { get; init; }
-    /// <summary>The number of the server to connect to.</summary>
+    /// <summary>The index of the server to connect to, in the host's server list.</summary>
     public int Server { get; init; }
     /// <summary>The operation of the completed request.</summary>
     public OpCode Op { get; init; }
     public RequestOutcome Outcome { get; init; }
     /// <summary>The server's error code, or the reason for a missing reply.</summary>
     public ErrorCode Error { get; init; }
-    /// <summary>The zxid in the header of the reply or event; −1 for an event sent after a reconnect.</summary>
+    /// <summary>The zxid in the header of the reply or event; −1 for a missed event that the server delivers after a reconnect.</summary>
     public Zxid Zxid { get; init; }
     /// <summary>The change at the watched path.</summary>
     public WatchEvent Event { get; init; }
-    /// <summary>The watches that were triggered. One-shot watches are removed; recursive ones may be on any ancestor.</summary>
+    /// <summary>
+    /// The kinds of watches that the event triggered. The one-shot watches among them have been removed. A triggered recursive watch may be
+    /// on the event's path or on any of its ancestors.
+    /// </summary>
     public ClientWatchKinds Watches { get; init; }
     public SessionState State { get; init; }
 }

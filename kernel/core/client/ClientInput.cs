@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Clients;
 internal enum ClientInputKind : byte
 {
     /// <summary>
-    /// Time has passed. The first tick starts the client. Only ticks cause pings, reconnects and timeouts. A tick is due at
-    /// <see cref="ClientSession.NextDeadline"/>, after all inputs received before.
+    /// Time has passed. The first tick starts the client. Only ticks cause pings, reconnects and timeouts. The host must deliver a tick at
+    /// <see cref="ClientSession.NextDeadline"/>, but must first deliver all inputs that it has already received.
     /// </summary>
     Tick,
     /// <summary>A requested connection is open; <see cref="ClientInput.Subject"/> is its number.</summary>
@@ -15,13 +15,13 @@ internal enum ClientInputKind : byte
     /// <summary>A connection failed to open or was closed. No more inputs of that connection follow.</summary>
     Closed,
     /// <summary>
-    /// A request: <see cref="ClientInput.Op"/> and its record. <see cref="ClientInput.Subject"/> is a number chosen by the caller, which
-    /// the completion repeats.
+    /// The caller makes a request, given as <see cref="ClientInput.Op"/> and the serialized request body. The caller chooses a request
+    /// number in <see cref="ClientInput.Subject"/>, and the Completed effect carries the same number.
     /// </summary>
     Request,
     /// <summary>
-    /// Cancels request <see cref="ClientInput.Subject"/>. It is completed immediately. If it was not sent, its outcome is "not executed"
-    /// and it is never sent; otherwise the outcome is unknown.
+    /// Cancels request <see cref="ClientInput.Subject"/> and completes it immediately. A write that was already sent has an unknown
+    /// outcome. Any other request is reported as "not executed", and an unsent request is never sent.
     /// </summary>
     Cancel,
     /// <summary>
@@ -30,8 +30,9 @@ internal enum ClientInputKind : byte
     /// </summary>
     WithdrawUnsent,
     /// <summary>
-    /// The caller relies on the fence from now on. ZooKeeper servers do not confirm pongs, so only writes advance the fence. The client
-    /// then sends a no-op write whenever a quarter of the timeout has passed without a write.
+    /// Tells the client that the caller now relies on the fence, the deadline until which the session is certain to exist. A pong from a
+    /// ZooKeeper server does not prove contact with the leader, so only writes advance the fence there. With such a server, the client
+    /// starts sending a no-op write whenever a quarter of the session timeout has passed without a write.
     /// </summary>
     UseFence,
 }
@@ -45,14 +46,17 @@ internal readonly ref struct ClientInput
     /// </summary>
     public required Instant Now { get; init; }
     public required ClientInputKind Kind { get; init; }
-    /// <summary>The number of the connection or request.</summary>
+    /// <summary>The connection number for Opened, Frame and Closed, or the caller's request number for Request and Cancel.</summary>
     public ulong Subject { get; init; }
     /// <summary>The operation, for <see cref="ClientInputKind.Request"/>.</summary>
     public OpCode Op { get; init; }
     /// <summary>The frame, or the record of the request as written by <see cref="RequestRecord"/>.</summary>
     public ReadOnlySpan<byte> Bytes { get; init; }
-    /// <summary>When the caller made the request. Without it, or with <see cref="Instant.Never"/>, it never times out.</summary>
+    /// <summary>
+    /// When the caller made the request, which starts the request timeout. If this is null or <see cref="Instant.Never"/>, the request
+    /// never times out.
+    /// </summary>
     public Instant? CalledAt { get; init; }
-    /// <summary>The numbers of requests in ascending order, for <see cref="ClientInputKind.WithdrawUnsent"/>.</summary>
+    /// <summary>The request numbers to withdraw, in ascending order, for <see cref="ClientInputKind.WithdrawUnsent"/>.</summary>
     public ReadOnlySpan<ulong> Tickets { get; init; }
 }

@@ -2,10 +2,11 @@ namespace Quorate.Kernel.Clients;
 
 /// <summary>Close-only mode: the client's only job is to close the session of another client, whose process has exited.</summary>
 /// <remarks>
-/// It attaches the session and closes it. Unlike the owner of a session, it tries again when the connection is lost. It ends as
-/// <see cref="SessionState.Closed"/>, or as <see cref="SessionState.Expired"/> if the servers do not know the id with this password.
-/// <para>Each attach renews the session. So the client asks for the shortest timeout, in case it is cut off or killed before the close,
-/// and it gives up when a server demands an identity that it does not have.</para>
+/// The client attaches to the session and sends closeSession. Unlike a session's owner, it retries if the connection is lost. Its final
+/// state is <see cref="SessionState.Closed"/>, or <see cref="SessionState.Expired"/> if the servers have no session with this id and
+/// password.
+/// <para>Each attach renews the session, which delays its expiry if the close then fails. So the client asks for the shortest session
+/// timeout, in case it is partitioned or killed before the close, and it stops retrying if a server requires authentication.</para>
 /// </remarks>
 internal sealed partial class ClientSession
 {
@@ -33,7 +34,8 @@ internal sealed partial class ClientSession
         else if (error == ErrorCode.SessionClosedRequireSaslAuth)
             End(SessionState.AuthFailed, ErrorCode.AuthFailed, effects);
         else
-            return LinkFault.Broken;   // the session has moved, for example to a second client that closes it
+            // Reconnect and retry. The session has moved to another connection, for example that of a second close-only client.
+            return LinkFault.Broken;
         return LinkFault.None;
     }
 }

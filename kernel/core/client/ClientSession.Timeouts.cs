@@ -1,14 +1,20 @@
 namespace Quorate.Kernel.Clients;
 
-// Requests whose callers no longer wait: they have timed out or were withdrawn. If they were not sent by then, they never are.
+// This part handles requests that time out, or that the caller cancels or withdraws. If such a request has not been sent yet, it is never
+// sent.
 internal sealed partial class ClientSession
 {
-    private Instant _firstTimeout = Instant.Never;   // a lower bound: a reply to the first request does not move it
-    private Instant _gapAt = new(long.MinValue);     // when the last unsent write or credential timed out
+    // A lower bound on the earliest request timeout. It is not updated when a request is answered, so it may be too early.
+    private Instant _firstTimeout = Instant.Never;
+    // When an unsent write or auth request last timed out. Writes that the caller made before this instant, but that reach the session only
+    // after it, must fail too, or they would execute without their predecessor.
+    private Instant _gapAt = new(long.MinValue);
 
     private Instant NextTimeout => _phase == Phase.Connected ? _firstTimeout : Instant.Earlier(_firstTimeout, _credentials.FirstTimeout);
 
-    /// <summary>Handles a request that may have waited in the host since its call.</summary>
+    /// <summary>
+    /// Handles a new request from the caller. It may have been queued in the host for so long that it has already timed out.
+    /// </summary>
     private void HandleCall(in ClientInput input, ClientEffects effects)
     {
         var calledAt = input.CalledAt ?? Instant.Never;
@@ -28,8 +34,9 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Completes the requests that have timed out. If an unsent write or a credential times out, all later unsent writes time out too, so
-    /// that a pipeline has no gap. Requests without a timeout stay: they belong to recipes.
+    /// Completes the requests that have timed out. If an unsent write or auth request times out, all later unsent writes time out too, so
+    /// that no pipelined write executes without its predecessors. Requests without a timeout, which recipes such as locks make, stay
+    /// queued.
     /// </summary>
     private void TimeOutRequests(ClientEffects effects)
     {

@@ -13,7 +13,8 @@ internal sealed record ClientSettings
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The largest difference between a clock's rate and true time, in parts per million. The fence is safe only within it.
+    /// The assumed maximum clock drift, in parts per million. If a clock drifts more, the session may expire before the client reaches its
+    /// fence.
     /// </summary>
     public int ClockDrift { get; init; } = 1000;
 
@@ -46,7 +47,10 @@ internal sealed record ClientSettings
     /// </summary>
     public int FrameBytes { get; init; } = 1_048_575;
 
-    /// <summary>The largest setWatches2 frame in bytes. More watches need several frames, so they never prevent a reconnect.</summary>
+    /// <summary>
+    /// The maximum size of a setWatches2 frame in bytes. Watches that do not fit are split over several frames, so that a client with many
+    /// watches does not exceed the server's frame limit when it reconnects.
+    /// </summary>
     public int SetWatchesBytes { get; init; } = 128 << 10;
 
     /// <summary>Checks that the settings are valid and consistent.</summary>

@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Clients;
 
-/// <summary>The table of watches that are set. Events are matched with it, and new connections set its watches again.</summary>
+/// <summary>
+/// The client's active watches. The client uses the table to match incoming events, and to re-register its watches after a reconnect.
+/// </summary>
 /// <remarks>
 /// The table has one entry per watched path, with the kinds as bits, in an array chained by hash. It always matches the server's table,
 /// because both process the same requests and events in the same order. An entry is added when a reply confirms a watch, and a one-shot
@@ -12,8 +14,8 @@ internal sealed partial class ClientWatchTable(ulong hashKey)
     private const ClientWatchKinds OneShot = ClientWatchKinds.Data | ClientWatchKinds.Exist | ClientWatchKinds.Child;
 
     private Entry[] _entries = [];
-    private int[] _buckets = [];   // 1 + entry; 0 if empty
-    private int _free = None;      // chained through Next
+    private int[] _buckets = [];   // the index of each bucket's first entry plus 1; 0 for an empty bucket
+    private int _free = None;      // the head of the free list, which is linked through Entry.Next
     private int _recursiveCount;
 
     private struct Entry
@@ -149,7 +151,7 @@ internal sealed partial class ClientWatchTable(ulong hashKey)
         _buckets = new int[_entries.Length];
         for (var number = 0; number < Entries; number++)
         {
-            // There are no free entries when the array is full.
+            // The table grows only when the free list is empty, so every entry is in use and must be rehashed.
             ref var bucket = ref _buckets[BucketOf(_entries[number].Text)];
             _entries[number].Next = bucket - 1;
             bucket = number + 1;

@@ -5,8 +5,8 @@ namespace Quorate.Kernel.Clients;
 /// before anything else.
 /// </summary>
 /// <remarks>
-/// A server answers auth packets in order, but not in order with other requests, and all answers have the same xid. So the client counts
-/// the answers.
+/// All auth replies have the same xid, and they are ordered only relative to each other, not to other replies. So the client matches them
+/// to credentials by counting: the nth auth reply on a connection belongs to the nth credential.
 /// </remarks>
 internal sealed class Credentials(int max)
 {
@@ -21,7 +21,7 @@ internal sealed class Credentials(int max)
 
     public ReadOnlySpan<byte> this[int position] => _credentials[position].Record;
 
-    /// <summary>The earliest timeout of the requests that are not complete yet.</summary>
+    /// <summary>The earliest instant at which an unanswered auth request times out.</summary>
     public Instant FirstTimeout
     {
         get
@@ -47,7 +47,9 @@ internal sealed class Credentials(int max)
         return Count < before;
     }
 
-    /// <summary>Removes the credentials of these requests, unless they are complete.</summary>
+    /// <summary>
+    /// Fails the given auth requests with ConnectionLoss and removes their credentials. Skips requests that were already answered.
+    /// </summary>
     public void Withdraw(ReadOnlySpan<ulong> tickets, ClientEffects effects)
     {
         for (var i = Count - 1; i >= 0; i--)
@@ -55,12 +57,14 @@ internal sealed class Credentials(int max)
                 RemoveUnanswered(i, ErrorCode.ConnectionLoss, effects);
     }
 
-    /// <summary>Starts over for a new connection.</summary>
+    /// <summary>Resets the count of auth replies, because a new connection sends all credentials again.</summary>
     public void Restart() => _answered = 0;
 
-    /// <summary>Processes the answer to the next auth packet of this connection.</summary>
-    /// <param name="ticket">The request to complete, if it is not complete yet.</param>
-    /// <param name="isFirstAnswer">Whether this completes the request: earlier connections had no answer.</param>
+    /// <summary>Matches an auth reply to the oldest credential that has not been answered on this connection.</summary>
+    /// <param name="ticket">The number of the request that added the credential.</param>
+    /// <param name="isFirstAnswer">
+    /// True if the credential was not answered on an earlier connection, so its request must be completed now.
+    /// </param>
     /// <returns>False if no auth packet was outstanding.</returns>
     public bool TryAnswer(out ulong ticket, out bool isFirstAnswer)
     {

@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Clients;
 
 /// <summary>
-/// The reasons for which a client connection failed or was closed. From <see cref="OtherSession"/> on, the server has violated the
-/// protocol.
+/// The reasons why a client connection failed or was closed. <see cref="OtherSession"/> and all later values are protocol violations by the
+/// server.
 /// </summary>
 internal enum LinkFault : byte
 {
@@ -14,13 +14,15 @@ internal enum LinkFault : byte
     Broken,
     /// <summary>The server did not answer the ConnectRequest in time.</summary>
     HandshakeTimedOut,
-    /// <summary>The server did not open a session.</summary>
+    /// <summary>The server rejected the request for a new session.</summary>
     Refused,
-    /// <summary>No request was confirmed for two thirds of the session timeout. The server may have lost its leader.</summary>
+    /// <summary>
+    /// For two thirds of the session timeout, no reply has proved contact with a leader. The server may have lost its leader.
+    /// </summary>
     Unconfirmed,
-    /// <summary>The server did not set the watches again.</summary>
+    /// <summary>The server returned an error when the client re-registered its watches after a reconnect.</summary>
     WatchesNotSet,
-    /// <summary>The server attached a session that was not requested.</summary>
+    /// <summary>The server's ConnectResponse has a different session id than the client asked to resume.</summary>
     OtherSession,
     /// <summary>The server sent a frame that cannot be decoded.</summary>
     Unreadable,

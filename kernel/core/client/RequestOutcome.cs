@@ -8,8 +8,8 @@ internal enum RequestOutcome : byte
     /// <summary>The request had no effect and never will have one.</summary>
     NotExecuted,
     /// <summary>
-    /// A write was sent but not answered. It may have been executed, or may still be executed until the session is attached again. A read
-    /// after the next attach shows which.
+    /// A write was sent but not answered. It may have been executed, or may still be executed until the client reconnects to its session. A
+    /// read after the reconnect shows whether the write took effect.
     /// </summary>
     Unknown,
 }

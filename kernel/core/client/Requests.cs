@@ -8,23 +8,26 @@ internal struct Request
     public int Xid;
     public bool IsSent;
     public int RecordBytes;
-    /// <summary>Whether the reply sets or removes a watch.</summary>
+    /// <summary>Whether the request sets or removes a watch, so that its reply must update the client's watch table.</summary>
     public bool IsAboutWatch;
     public Instant Sent;
     public Instant TimesOutAt;
-    /// <summary>The position of the record, if it is kept.</summary>
+    /// <summary>The position of the serialized request body in the byte queue of <c>Requests</c>, if the body is stored there.</summary>
     public long Position;
     public int Length;
 }
 
-/// <summary>The outstanding requests, oldest first: those sent, in reply order, then those that wait for a connection.</summary>
+/// <summary>
+/// The client's outstanding requests, oldest first. Each either awaits its reply or is queued until there is a connection.
+/// </summary>
 /// <remarks>
-/// A server answers requests in order, so the next reply must belong to the oldest request. A record is kept until it is sent, and longer
-/// if the reply says whether a watch in it was set.
+/// A server answers requests in order, so the next reply must belong to the oldest request. A request's record (its serialized body) is
+/// stored if the request has to wait for a connection, or if it sets or removes a watch, because the reply does not repeat the watched
+/// path.
 /// </remarks>
 internal sealed partial class Requests(ClientSettings settings)
 {
-    /// <summary>The ticket of a request whose reply is ignored.</summary>
+    /// <summary>The request number (ticket) that marks a request for which no caller is waiting, so its reply is not reported.</summary>
     public const ulong NoTicket = ulong.MaxValue;
 
     /// <summary>The number of slots reserved for the client's own requests: closeSession, and the writes that advance the fence.</summary>
@@ -44,10 +47,10 @@ internal sealed partial class Requests(ClientSettings settings)
     /// <summary>The request at a position, counted from the oldest.</summary>
     public ref readonly Request this[int position] => ref _queue[position];
 
-    /// <summary>The bytes that are kept for records.</summary>
+    /// <summary>The total size of the stored request bodies, in bytes.</summary>
     public int KeptBytes => _records.Length;
 
-    /// <summary>The length of the longest record that was sent and not answered.</summary>
+    /// <summary>The body size of the largest request that has been sent and not yet answered.</summary>
     public int LongestSent
     {
         get
@@ -60,19 +63,23 @@ internal sealed partial class Requests(ClientSettings settings)
         }
     }
 
-    /// <summary>The number of requests that may set a watch.</summary>
+    /// <summary>The number of outstanding requests that may set or remove a watch.</summary>
     public int Watches => _watches;
 
-    /// <summary>Whether callers can send no further requests for now.</summary>
+    /// <summary>Whether the limit on outstanding requests has been reached.</summary>
     public bool IsFull => Count >= settings.MaxOutstandingRequests;
 
-    /// <summary>Whether another fence write would still leave a slot for closeSession.</summary>
+    /// <summary>
+    /// Whether the client can send another no-op write to advance its fence and still have a queue slot left for closeSession.
+    /// </summary>
     public bool HasRoomForFenceWrite => Count < settings.MaxOutstandingRequests + OwnRequestsMax - 1;
 
-    /// <summary>Whether a record may wait for a connection.</summary>
+    /// <summary>
+    /// Whether a request body of the given length fits within the byte limit for requests that are queued while disconnected.
+    /// </summary>
     public bool MayWait(int length) => length <= settings.WaitingBytesMax - _waitingBytes;
 
-    /// <summary>Returns the kept part of a record.</summary>
+    /// <summary>Returns the stored body of the given request.</summary>
     public ReadOnlySpan<byte> RecordOf(in Request request) => _records.Read(request.Position, request.Length);
 
     /// <summary>Adds a request that waits for a connection.</summary>
@@ -110,7 +117,10 @@ internal sealed partial class Requests(ClientSettings settings)
             _records.DropTo(oldest.Position + oldest.Length);
     }
 
-    /// <summary>Marks a request that was completed without its reply. Call <see cref="RemoveAbandoned"/> after the last one.</summary>
+    /// <summary>
+    /// Marks a request as abandoned: it was completed early, for example by a timeout, so its reply must not be reported. Call
+    /// <see cref="RemoveAbandoned"/> after marking a batch of requests.
+    /// </summary>
     public void Abandon(int position) => _queue[position].Ticket = NoTicket;
 
     /// <summary>Removes the abandoned requests that wait for a connection. Sent requests stay, because their replies will come.</summary>
@@ -131,7 +141,10 @@ internal sealed partial class Requests(ClientSettings settings)
             CompactRecords();
     }
 
-    /// <summary>Frees the records of removed requests. In a long outage, they would pile up behind a request that keeps waiting.</summary>
+    /// <summary>
+    /// Copies the bodies of the remaining requests to a new byte queue. A byte queue frees space only at its head, so during a long outage
+    /// the bodies of abandoned requests would otherwise pile up behind an older request that is still waiting.
+    /// </summary>
     private void CompactRecords()
     {
         var former = _records;
@@ -140,7 +153,7 @@ internal sealed partial class Requests(ClientSettings settings)
             StoreRecord(ref _queue[i], former.Read(_queue[i].Position, _queue[i].Length));
     }
 
-    /// <summary>Removes a request from the counters.</summary>
+    /// <summary>Subtracts the given request from the counts of watch requests and queued bytes.</summary>
     private void Forget(in Request request)
     {
         if (request.IsAboutWatch)

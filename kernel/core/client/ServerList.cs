@@ -8,7 +8,10 @@ namespace Quorate.Kernel.Clients;
 /// </remarks>
 internal sealed class ServerList
 {
-    /// <summary>The longest pause before a reconnect in the first round of servers, and in any round.</summary>
+    /// <summary>
+    /// The upper bound of the random reconnect delay starts at <c>Backoff</c>, and doubles after each failed pass through the server list,
+    /// up to <c>BackoffMax</c>.
+    /// </summary>
     public static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(100), BackoffMax = TimeSpan.FromSeconds(2);
 
     private readonly int[] _order;
@@ -30,13 +33,13 @@ internal sealed class ServerList
         }
     }
 
-    /// <summary>The server of the last attempt.</summary>
+    /// <summary>The index of the server that the client most recently tried to connect to.</summary>
     public int Last { get; private set; }
 
     /// <summary>Returns the server for the next attempt.</summary>
     /// <remarks>
-    /// After a failure, servers without an address are skipped, since each could use up an attempt. The first attempt skips no server.
-    /// Otherwise the server whose name resolves fastest would get all clients.
+    /// After a failure, servers whose DNS lookup is still pending are skipped, because waiting for one could waste a whole connection
+    /// attempt. The first attempt does not skip them: if it did, all clients would connect to the server whose name resolves fastest.
     /// </remarks>
     public int Next()
     {
@@ -47,7 +50,7 @@ internal sealed class ServerList
         return Last;
     }
 
-    /// <summary>Records that a server granted the session.</summary>
+    /// <summary>Resets the reconnect backoff after a successful handshake.</summary>
     public void Succeeded() => _failures = 0;
 
     /// <summary>Records a failed attempt or a lost connection, and returns the pause before the next attempt.</summary>

@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Clients;
 
-/// <summary>When to ping, to leave a server, and to stop relying on the session: the fence (docs/design.md#the-fence).</summary>
+/// <summary>
+/// Decides when the client pings, when it switches servers, and when it must stop relying on its session. The last of these deadlines is
+/// called the fence (docs/design.md#the-fence).
+/// </summary>
 /// <remarks>
 /// All timers follow from the newest <em>confirmed</em> request: an answered attach, write, sync or ping, because these answers prove
 /// contact with a leader. A read proves nothing, because any server answers it from its own memory. So a client that only reads still sends
@@ -17,8 +20,8 @@ namespace Quorate.Kernel.Clients;
 /// <para>Pongs of ZooKeeper servers prove nothing. With them, only the commit of a write proves that the leader still led. It does not
 /// prove that the leader has recorded a touch by the same write: followers report touched sessions separately, every half tick, in order
 /// with the requests that they forward. A request sent a quarter of the timeout earlier has been reported by then; that is at least half a
-/// tick if the timeout is at least two ticks. So each confirmed write proves the touch of the write before it. An attach goes through the
-/// leader itself and is proved by any write.</para>
+/// tick if the timeout is at least two ticks. So a confirmed write proves the touch of an earlier write only if the two were sent at least
+/// a quarter of the timeout apart (see <c>WriteConfirmed</c>). An attach goes through the leader itself and is proved by any write.</para>
 /// </remarks>
 internal sealed class SessionTimers(int drift)
 {
@@ -27,11 +30,14 @@ internal sealed class SessionTimers(int drift)
     private TimeSpan _timeout;
     private Instant _confirmedSentAt;
     private Instant _pingSentAt = Instant.Never;   // when the outstanding ping was sent
-    private Instant _unprovedSentAt;               // when the request that the next write proves was sent
+    // With ZooKeeper servers: the send time of an attach or write that is not yet known to have restarted the leader's session timer. Once
+    // a later write proves that it has, the fence counts from this time.
+    private Instant _unprovedSentAt;
     private bool _isAttachUnproved, _isFenceUsed, _isFenceEnded;
 
     /// <summary>
-    /// Whether the last server confirms pongs, as Quorate's servers do: each proves that a leader has recorded the touch of the session.
+    /// Whether the most recently connected server confirms pongs, as Quorate servers do. A confirmed pong proves that the leader has
+    /// restarted the session's expiry timer.
     /// </summary>
     public bool ArePongsConfirmed { get; private set; }
 
@@ -44,14 +50,17 @@ internal sealed class SessionTimers(int drift)
     /// <summary>When to send a write that advances the fence; never if pongs are confirmed or the fence is not used.</summary>
     public Instant FenceWriteAt { get; private set; } = Instant.Never;
 
-    /// <summary>When to look for another server: two thirds of the timeout after the last confirmation.</summary>
+    /// <summary>
+    /// When to switch to another server: two thirds of the session timeout after the last reply that showed contact with a leader.
+    /// </summary>
     public Instant DisconnectAt { get; private set; } = Instant.Never;
 
     private TimeSpan TouchReportInterval => _timeout / 4;
 
     /// <summary>
-    /// Handles an attached session with its negotiated timeout. The fence may move back. The server applies a shorter timeout from the
-    /// first request that shows that the client knows it (docs/design/sessions.md#shorter-timeouts), and the client knows it now.
+    /// Restarts the timers after a successful handshake. If the negotiated timeout is shorter than before, the fence may move back. This
+    /// must happen now, because the server applies the shorter timeout as soon as it receives the client's next request
+    /// (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public void Attached(Instant sent, TimeSpan timeout, bool isNew, bool arePongsConfirmed, Instant now)
     {
@@ -60,7 +69,7 @@ internal sealed class SessionTimers(int drift)
         _timeout = timeout;
         _pingSentAt = Instant.Never;
         _confirmedSentAt = sent;
-        // A new session proves contact with a leader even at ZooKeeper, because every server needs a majority to open it.
+        // Creating a session is a replicated write, so it proves contact with a leader and advances the fence even with ZooKeeper servers.
         FenceAt = ArePongsConfirmed || isNew ? FenceAfter(sent) : Instant.Earlier(FenceAt, FenceAfter(sent));
         DisconnectAt = now + timeout * 2 / 3;
         _unprovedSentAt = sent;
@@ -71,7 +80,10 @@ internal sealed class SessionTimers(int drift)
             FenceWriteAt = isNew ? sent + TouchReportInterval : now;
     }
 
-    /// <summary>Starts to keep the fence advancing, because the caller relies on it.</summary>
+    /// <summary>
+    /// Records that the caller relies on the fence. If the server does not confirm pongs, this starts the periodic no-op writes that
+    /// advance the fence.
+    /// </summary>
     public void UseFence(Instant now)
     {
         if (!_isFenceUsed && !ArePongsConfirmed)
@@ -79,7 +91,10 @@ internal sealed class SessionTimers(int drift)
         _isFenceUsed = true;
     }
 
-    /// <summary>Handles a reply that proves contact with a leader, provided that the server confirms pongs.</summary>
+    /// <summary>
+    /// Handles the reply to a write, sync or ping, which postpones the disconnect deadline. If the server confirms pongs, any such reply
+    /// advances the fence. With a ZooKeeper server, only the reply to a write can.
+    /// </summary>
     public void Confirmed(Instant sent, bool isWrite, Instant now)
     {
         Invariant.Holds(sent <= now);
@@ -110,7 +125,8 @@ internal sealed class SessionTimers(int drift)
     }
 
     /// <summary>
-    /// Moves the fence to the past for good, because the session is over or is being closed. Replies to earlier requests may still arrive.
+    /// Moves the fence into the past, because the session is over or is being closed. This is permanent, so that late replies to earlier
+    /// requests cannot advance the fence again.
     /// </summary>
     public void EndFence() => _isFenceEnded = true;
 

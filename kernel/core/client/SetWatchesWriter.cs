@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Clients;
 
 /// <summary>
-/// Writes the watches that a new connection must set again, as setWatches2 frames of limited length. ZooKeeper's clients once put all
-/// watches into a single frame. If it was too long, servers refused it at every reconnect (S-28).
+/// Writes the setWatches2 frames that re-register a client's watches after a reconnect, keeping each frame within a size limit. ZooKeeper's
+/// clients once put all watches into a single frame, and could never reconnect if it exceeded the server's limit (incident S-28).
 /// </summary>
 internal ref struct SetWatchesWriter(JuteWriter writer, Zxid seen, int bytesMax)
 {

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Clients;
 
-/// <summary>The requests that set or remove a watch, and the effect of their replies on the client's table of watches.</summary>
+/// <summary>Recognizes requests that set or remove a watch, and updates the client's watch table from their replies.</summary>
 internal static class WatchRequests
 {
     public static bool SetsOrClears(OpCode op, ReadOnlySpan<byte> record) => op switch
@@ -28,7 +28,9 @@ internal static class WatchRequests
             watches.Add(ReadRequest.Read(ref reader).Path, kind);
     }
 
-    /// <summary>Returns the one-shot watch that a read with the watch flag has set, by the error code of its reply.</summary>
+    /// <summary>
+    /// Returns the kind of one-shot watch that the server set for a read with the watch flag, given the reply's error code.
+    /// </summary>
     public static ClientWatchKinds KindSetBy(OpCode op, ErrorCode error) => op switch
     {
         OpCode.Exists when error == ErrorCode.NoNode => ClientWatchKinds.Exist,

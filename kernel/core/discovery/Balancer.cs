@@ -1,21 +1,21 @@
 namespace Quorate.Kernel.Discovery;
 
-/// <summary>A call that has begun.</summary>
-/// <param name="Callee">The instance.</param>
-/// <param name="Number">The position among all calls of the service.</param>
-/// <param name="IsTrial">Whether the instance is ejected, and was chosen because its trial is due.</param>
+/// <summary>An in-flight call to a service instance.</summary>
+/// <param name="Callee">The instance that was chosen for the call.</param>
+/// <param name="Number">The call's sequence number among this client's calls to the service.</param>
+/// <param name="IsTrial">Whether the call probes an ejected instance, to see if it has recovered.</param>
 internal readonly record struct Call<T>(Callee<T> Callee, long Number, bool IsTrial);
 
-/// <summary>The choice of an instance for each call, and the ejection of instances whose calls fail.</summary>
+/// <summary>A client-side load balancer that picks a service instance for each call, and ejects instances whose calls fail.</summary>
 /// <remarks>
-/// The candidates are the instances of the best <see cref="Rank"/> that has any. So an ejection or a status moves calls to better
-/// instances, and never leaves a call without one.
+/// Instances are grouped by <see cref="Rank"/>, and a call goes to the best non-empty group. So ejected and not-ready instances are avoided
+/// while better ones exist, but are still used as a last resort.
 /// </remarks>
 internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings settings, SeededRandom random)
 {
     public const int FailuresToEject = 3;
 
-    /// <summary>The longest ejection, in multiples of the first.</summary>
+    /// <summary>The maximum duration of an ejection, as a multiple of <c>DiscoverySettings.EjectionTime</c>.</summary>
     public const int EjectionFactorMax = 6;
 
     /// <summary>How long a successful call counts as evidence that the instance is not hung.</summary>
@@ -35,12 +35,14 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// <summary>Chooses an instance and counts the call as outstanding. Returns null if no instance passes the filters.</summary>
     /// <param name="now">The time.</param>
     /// <param name="filter">Which instances can take the call; null for all.</param>
-    /// <param name="suspectFilter">Which suspects may take it; null for none.</param>
+    /// <param name="suspectFilter">
+    /// Which suspects (instances that left the registry but may still be running) can take the call; null for none.
+    /// </param>
     public Call<T>? Begin(Instant now, Func<T, bool>? filter, Func<T, bool>? suspectFilter)
     {
         _candidates.Clear();
         var best = Rank.Ejected;
-        bool? hasWeighted = null;   // unknown until an instance has no weight, which is rare
+        bool? hasWeighted = null;   // computed lazily, because it is needed only for the rare instance with weight 0
         for (var i = 0; i < table.Callees.Count; i++)
         {
             var callee = table.Callees[i];
@@ -59,20 +61,22 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         var chosen = best == Rank.Ejected ? LeastRecentlyCalled() : LessLoadedOfTwo();
         Invariant.Holds(chosen.Presence != Presence.Vanished);
         if (chosen.IsEjected)
-            PostponeTrial(chosen, now);   // only this call tests whether the instance works again
+            PostponeTrial(chosen, now);   // so that only this one call probes whether the ejected instance has recovered
         chosen.Outstanding++;
         chosen.LastCall = ++_calls;
         return new(chosen, chosen.LastCall, IsTrial: chosen.IsEjected && best != Rank.Ejected);
     }
 
-    /// <summary>Records the outcome of a call. Returns whether an ejection has begun or ended.</summary>
+    /// <summary>Records the outcome of a call. Returns true if this ejected the instance or ended its ejection.</summary>
     public bool Report(Call<T> call, CallOutcome outcome, Instant now)
     {
         Invariant.Holds(call.Number <= call.Callee.LastCall);
         var callee = call.Callee;
         var wasEjected = call.Callee.IsEjected;
         if (call.Number <= callee.IgnoredThrough)
-            return false;   // a hundred calls that hang together are one failure
+            // The call started before the instance was last ejected or restored. Ignore it, so that many calls that hang together cause
+            // only one ejection.
+            return false;
         if (outcome == CallOutcome.Succeeded)
             RecordSuccess(call, now);
         else
@@ -83,7 +87,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         return true;
     }
 
-    /// <summary>Ends a call, with or without a report.</summary>
+    /// <summary>Stops counting the given call as outstanding, whether or not its outcome was reported.</summary>
     public void End(Call<T> call) => call.Callee.Outstanding--;
 
     private static bool MayCall(Callee<T> callee, Func<T, bool>? filter, Func<T, bool>? suspectFilter)
@@ -96,7 +100,9 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     private static bool IsInUse(Callee<T> callee) =>
         callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false };
 
-    /// <summary>Instances with weight 0 share the calls equally when they are used as a fallback.</summary>
+    /// <summary>
+    /// Returns the instance's weight, but at least 1, so that instances with weight 0 share calls equally when used as a fallback.
+    /// </summary>
     private static int ShareOf(Callee<T> callee) => Math.Max(1, callee.Listing.Weight);
 
     /// <summary>
@@ -124,8 +130,8 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     private void RecordFailure(Call<T> call, CallOutcome outcome, Instant now)
     {
         var callee = call.Callee;
-        // If a later call has just succeeded, this call was only slow. Otherwise a few abandoned long polls would move all load to one
-        // instance.
+        // If a later call to the instance has just succeeded, the instance is up and this call was merely slow. Without this check, a few
+        // timed-out long polls would eject healthy instances and move all load to one instance.
         var hasAnsweredLaterCall = callee.LastSuccess.Call >= call.Number && now < callee.LastSuccess.At + SuccessLasts;
         var isDown = outcome == CallOutcome.Unreachable && !hasAnsweredLaterCall;
         if (isDown || callee.IsEjected)
@@ -140,7 +146,8 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
 
     private void Eject(Callee<T> callee, Instant now)
     {
-        // An instance may pass each trial and fail the real calls. So ejections become short again only after some time without any.
+        // An instance may pass every trial call and still fail under real traffic. So the ejection time keeps growing, and is reset only
+        // after the instance has gone a while without being ejected.
         var wasEjectedRecently = callee.IsEjected || now < callee.TrialAt + Ejection(EjectionFactorMax);
         callee.Ejections = wasEjectedRecently ? Math.Min(callee.Ejections + 1, EjectionFactorMax) : 1;
         callee.IsEjected = true;
@@ -148,7 +155,8 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         PostponeTrial(callee, now);
     }
 
-    // Only a listed instance gets a trial. An ejected suspect counts as dead while there are other instances.
+    // An ejected instance gets a trial call only if it is still in the registry. One that has left the registry stays in the lowest rank,
+    // and is called only as a last resort.
     private Rank RankOf(Callee<T> callee, Instant now) =>
         callee.IsEjected && (now < callee.TrialAt || callee.Presence != Presence.Listed) ? Rank.Ejected
         : callee.Listing.Status != ServiceStatus.Ready ? Rank.NotReady
@@ -160,8 +168,8 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     private TimeSpan Ejection(int factor) => new(settings.EjectionTime.Ticks * factor);
 
     /// <summary>
-    /// Whether at least half of the instances with the same status remain if this instance is ejected. If more instances report errors, the
-    /// errors have a common cause, such as the requests.
+    /// Whether ejecting the given instance would leave at least half of the instances with its status in service. If more than half return
+    /// errors, the cause is probably shared, such as bad requests, and ejecting more would not help.
     /// </summary>
     private bool MayEjectForErrors(Callee<T> failing)
     {
@@ -183,8 +191,9 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     }
 
     /// <summary>
-    /// Power of two choices: draws two candidates by weight. The second wins if, even with this call, it has no more calls for its weight
-    /// than the first. So the weights alone decide while the load is low.
+    /// Power of two choices: draws two candidates at random in proportion to their weights. The second is chosen only if its load
+    /// (outstanding calls divided by weight), including this call, would not exceed the load of the first. So under low load, calls are
+    /// distributed by weight alone.
     /// </summary>
     private Callee<T> LessLoadedOfTwo()
     {

@@ -1,11 +1,13 @@
 namespace Quorate.Kernel.Discovery;
 
-/// <summary>An instance as the registry lists it.</summary>
+/// <summary>A service instance's entry in the registry.</summary>
 /// <param name="Id">The name of its znode.</param>
 /// <param name="Created">The zxid that created the znode; zero if unknown.</param>
 /// <param name="Addresses">Host and port of each endpoint.</param>
 /// <param name="Status">Its status.</param>
-/// <param name="Weight">Its share of the calls. With 0, it is called only if no ready instance has a weight.</param>
+/// <param name="Weight">
+/// Its relative share of the calls. An instance with weight 0 is called only if no ready instance has a positive weight.
+/// </param>
 /// <param name="Zone">Its zone, or null.</param>
 /// <param name="Value">The host's data for calling the instance.</param>
 internal sealed record Listing<T>(string Id, Zxid Created, string[] Addresses, ServiceStatus Status, int Weight, string? Zone, T Value);
@@ -15,8 +17,8 @@ internal enum Presence : byte
 {
     Listed,
     /// <summary>
-    /// The instance has disappeared from the registry without draining, and gets no calls. It becomes a suspect if enough other instances
-    /// vanish too.
+    /// The instance has disappeared from the registry without draining, and gets no calls. If many instances vanish together, the registry
+    /// may be at fault, so they become <c>Suspect</c> and can be called again.
     /// </summary>
     Vanished,
     /// <summary>The instance is no longer listed, but may still be running, because the registry may be at fault.</summary>
@@ -33,7 +35,8 @@ internal sealed class Callee<T>(Listing<T> listing)
     public Instant VanishedAt { get; set; }
 
     /// <summary>
-    /// Whether a server with a leader has listed the instance, or the instance has answered. If not, it may be long gone.
+    /// Whether the instance has answered a call, or was listed by a server that had a leader. An unconfirmed instance is known only from
+    /// the disk cache or a read-only member, and may have shut down long ago.
     /// </summary>
     public bool IsConfirmed { get; set; }
 
@@ -42,7 +45,7 @@ internal sealed class Callee<T>(Listing<T> listing)
 
     public int Failures { get; set; }
 
-    /// <summary>The number of ejections that have followed each other closely.</summary>
+    /// <summary>How many times the instance has been ejected in close succession. The ejection time is multiplied by this count.</summary>
     public int Ejections { get; set; }
 
     public bool IsEjected { get; set; }
@@ -50,19 +53,19 @@ internal sealed class Callee<T>(Listing<T> listing)
     /// <summary>When an ejected instance is tried again.</summary>
     public Instant TrialAt { get; set; }
 
-    /// <summary>The number of the latest call to this instance.</summary>
+    /// <summary>The sequence number of the latest call to this instance.</summary>
     public long LastCall { get; set; }
 
-    /// <summary>The number of the call that succeeded last, and when it did.</summary>
+    /// <summary>The sequence number and completion time of the most recent successful call to this instance.</summary>
     public (long Call, Instant At) LastSuccess { get; set; }
 
     /// <summary>
-    /// The number of the newest call whose outcome is ignored, because it began before the last ejection or before the end of that
-    /// ejection.
+    /// The outcomes of calls up to this sequence number are ignored, because those calls started before the instance was last ejected or
+    /// restored.
     /// </summary>
     public long IgnoredThrough { get; set; }
 
-    /// <summary>Forgets the failures, and ends an ejection.</summary>
+    /// <summary>Resets the failure count, and returns the instance to load balancing if it was ejected.</summary>
     public void Restore()
     {
         if (IsEjected)

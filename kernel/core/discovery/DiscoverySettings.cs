@@ -1,20 +1,20 @@
 namespace Quorate.Kernel.Discovery;
 
-/// <summary>The settings of a caller.</summary>
+/// <summary>The client-side settings for service discovery and load balancing.</summary>
 internal sealed record DiscoverySettings
 {
-    /// <summary>The zone of the caller; null if it prefers none.</summary>
+    /// <summary>The caller's zone. Instances in the same zone are preferred; null means no preference.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>The longest time for which an instance is used after it has vanished.</summary>
+    /// <summary>The maximum time for which an instance may still receive calls after it has disappeared from the registry.</summary>
     public TimeSpan SuspectTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The window in which vanished instances are counted together. Sessions that lose the cluster simultaneously still expire at different
-    /// times.
+    /// Instances that disappear from the registry within this window count as one mass disappearance. A window is needed because the
+    /// sessions of instances that are partitioned from the cluster simultaneously still expire at different times.
     /// </summary>
     public TimeSpan VanishWindow { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The length of a first ejection.</summary>
+    /// <summary>How long a failing instance is excluded from load balancing the first time. Repeated ejections last longer.</summary>
     public TimeSpan EjectionTime { get; init; } = TimeSpan.FromSeconds(10);
 }

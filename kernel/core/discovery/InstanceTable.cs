@@ -1,14 +1,19 @@
 namespace Quorate.Kernel.Discovery;
 
-/// <summary>The instances of a service that a caller may use: those that the registry lists, and the suspects.</summary>
+/// <summary>
+/// The service instances that a caller may use: those in the registry, and those that have left it but may still be running.
+/// </summary>
 /// <remarks>
-/// A znode vanishes when its instance dies, but also when the instance merely loses contact with the cluster. The caller cannot tell the
-/// two apart. So it trusts the registry as long as the vanished instances are at most a third of those that it could call. Beyond that they
-/// become suspects, and the caller's own calls show whether they are alive.
+/// An instance's znode vanishes when the instance dies, but also when it merely loses contact with the cluster. The caller cannot tell the
+/// two apart. If at most a third of the usable instances vanish, the caller trusts the registry and stops calling them. If more vanish,
+/// they become suspects: the caller keeps calling them, and the outcomes show whether they are alive.
 /// </remarks>
 internal sealed class InstanceTable<T>(DiscoverySettings settings)
 {
-    /// <summary>The maximum number of unlisted instances to keep. A crash-looping service leaves a new id behind on each restart.</summary>
+    /// <summary>
+    /// The maximum number of instances to remember after they have left the registry. A limit is needed because a crash-looping service
+    /// registers under a new id on each restart.
+    /// </summary>
     public const int UnlistedMax = 10_000;
 
     private List<Callee<T>> _callees = [];
@@ -19,9 +24,9 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
     /// <summary>When <see cref="UpdateUnlisted"/> is due.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
-    /// <summary>Replaces the list. Returns the addresses of the instances that are new.</summary>
+    /// <summary>Updates the table from the registry's current instance list. Returns the addresses of newly added instances.</summary>
     /// <param name="listings">All instances, including those that drain.</param>
-    /// <param name="isConfirmed">False for a list from the disk or from a read-only member.</param>
+    /// <param name="isConfirmed">False if the list may be stale, because it comes from the disk cache or from a read-only member.</param>
     /// <param name="now">The time.</param>
     public List<string> Update(IReadOnlyList<Listing<T>> listings, bool isConfirmed, Instant now)
     {
@@ -41,7 +46,7 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
             if (callee is null)
                 added.AddRange(listing.Addresses);
             else if (callee.Listing.Created != listing.Created)
-                callee.Restore();   // it may be a new process
+                callee.Restore();   // the znode was recreated, possibly by a new process, so forget the earlier failures
             callee ??= new(listing);
             callee.Listing = listing;
             callee.Presence = Presence.Listed;
@@ -68,16 +73,19 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
         return added;
     }
 
-    /// <summary>Forgets an instance that has shut down gracefully, although no list has shown it as draining.</summary>
+    /// <summary>Removes an instance that has shut down gracefully, for the case that <c>Update</c> never saw its Draining status.</summary>
     public void RemoveDrained(string id) => _callees.RemoveAll(callee => callee.Listing.Id == id);
 
-    /// <summary>Forgets the unlisted instances at addresses that another service has registered. Returns whether there were any.</summary>
+    /// <summary>
+    /// Removes the instances that have left the registry and whose address another service has since registered, so that calls do not reach
+    /// the wrong service. Returns whether any were removed.
+    /// </summary>
     public bool RemoveReused(HashSet<string> addresses) =>
         _callees.RemoveAll(callee => callee.Presence != Presence.Listed && addresses.Overlaps(callee.Listing.Addresses)) > 0;
 
     /// <summary>
-    /// Forgets the unlisted instances that have timed out, and decides which of the rest are suspects. Call it at
-    /// <see cref="NextDeadline"/>, and when an ejection begins or ends.
+    /// Reviews the instances that have left the registry: removes those that have timed out, and marks the rest as suspects (still
+    /// callable) if too many have vanished. Call it at <see cref="NextDeadline"/>, and whenever an instance is ejected or restored.
     /// </summary>
     public void UpdateUnlisted(Instant now)
     {

@@ -60,7 +60,7 @@ public sealed class Arena
         return slice;
     }
 
-    /// <summary>Removes all bytes after <paramref name="length"/>.</summary>
+    /// <summary>Truncates the arena to <paramref name="length"/> bytes.</summary>
     internal void CutTo(int length)
     {
         Invariant.Holds(length >= 0 && length <= Length);

@@ -11,6 +11,6 @@ internal sealed partial class ByteQueue
             Invariant.Holds(_end == 0 && Capacity <= kept);
     }
 
-    /// <summary>Returns whether a range has been appended and not dropped.</summary>
+    /// <summary>Returns whether the given byte range is still in the queue.</summary>
     public bool Contains(long position, int length) => position >= _origin + _head && position + length <= _origin + _end;
 }

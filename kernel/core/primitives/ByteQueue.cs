@@ -1,13 +1,16 @@
 namespace Quorate.Kernel.Primitives;
 
 /// <summary>A queue of bytes: appended at one end, removed at the other, and readable as spans in between.</summary>
-/// <remarks>A position counts all bytes ever appended, so it stays valid when the bytes move within or between arrays.</remarks>
-/// <param name="kept">The largest array, in bytes, that an empty queue keeps.</param>
+/// <remarks>
+/// A position is an offset into the stream of all bytes ever appended, so it stays valid when the backing array is compacted or
+/// reallocated.
+/// </remarks>
+/// <param name="kept">When the queue becomes empty, it releases its array if the array is larger than this many bytes.</param>
 internal sealed partial class ByteQueue(int kept = 64 << 10)
 {
     private byte[] _bytes = [];
     private int _head, _end;
-    private long _origin;   // the position of _bytes[0]
+    private long _origin;   // the offset of _bytes[0] in the stream of all bytes ever appended
 
     /// <summary>The size of the array, in bytes.</summary>
     public int Capacity => _bytes.Length;
@@ -24,10 +27,10 @@ internal sealed partial class ByteQueue(int kept = 64 << 10)
         return _origin + _end - bytes.Length;
     }
 
-    /// <summary>Returns the bytes at a position, valid until the next <see cref="Append"/>.</summary>
+    /// <summary>Returns the bytes at the given position. The span is valid until the next <see cref="Append"/>.</summary>
     public ReadOnlySpan<byte> Read(long position, int length) => _bytes.AsSpan((int)(position - _origin), length);
 
-    /// <summary>Removes all bytes before a position.</summary>
+    /// <summary>Removes all bytes before the given position.</summary>
     public void DropTo(long position)
     {
         _head = (int)(position - _origin);

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Primitives;
 
 internal sealed partial class Deadlines
 {
-    /// <summary>Returns the deadline of an owner, or <see cref="Instant.Never"/>.</summary>
+    /// <summary>Returns the deadline of <paramref name="owner"/>, or <see cref="Instant.Never"/> if it has none.</summary>
     public Instant Of(int owner) => owner < _positions.Length && _positions[owner] > 0 ? _heap[_positions[owner] - 1].At : Instant.Never;
 
     public void CheckInvariants()

@@ -57,7 +57,7 @@ internal sealed partial class Deadlines
         _count = 0;
     }
 
-    /// <summary>Removes the earliest deadline that is not after <paramref name="now"/>, and returns its owner.</summary>
+    /// <summary>If the earliest deadline is due at <paramref name="now"/>, removes it and returns its owner.</summary>
     public bool TryTake(Instant now, out int owner)
     {
         owner = -1;

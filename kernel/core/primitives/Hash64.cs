@@ -48,7 +48,7 @@ internal static class Hash64
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong StateOf(int length, ulong key) => key ^ ((ulong)length * 0x9E3779B97F4A7C15);
 
-    /// <summary>Returns the bytes after the last whole word; the first byte is the lowest.</summary>
+    /// <summary>Returns the bytes that follow the last whole 8-byte word, as a little-endian integer.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Tail(ReadOnlySpan<byte> bytes)
     {
@@ -65,8 +65,9 @@ internal static class Hash64
 
     /// <summary>Returns the XOR of the high and low halves of the 128-bit product.</summary>
     /// <remarks>
-    /// The low half is multiplied separately, because the compiler would pass it through memory. Without an instruction for the high half,
-    /// as in the native program for x86-64, <c>Math.BigMul</c> is a call that is not inlined.
+    /// The low half is computed as <c>a * b</c>, because the out parameter of <c>Math.BigMul</c> would go through memory. If the build
+    /// cannot use a CPU instruction for the high half, as with Native AOT for x86-64, <c>Math.BigMul</c> becomes a call that is not
+    /// inlined, so inlined long multiplication is used instead.
     /// </remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Fold(ulong a, ulong b)
@@ -93,10 +94,10 @@ internal static class Hash64
         private readonly ulong _key = key;
         private ulong _state = key;
 
-        /// <summary>The number of bytes that the next call need not read.</summary>
+        /// <summary>The number of leading bytes that are already hashed into the state, which the next call to <c>Of</c> skips.</summary>
         public int Consumed { get; private set; }
 
-        /// <summary>Returns the hash of <paramref name="bytes"/>, which must begin with the bytes of the last call.</summary>
+        /// <summary>Returns the hash of <paramref name="bytes"/>. The bytes passed to the previous call must be a prefix of them.</summary>
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public uint Of(ReadOnlySpan<byte> bytes)
         {

@@ -3,7 +3,9 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate.Kernel;
 
-/// <summary>Assertions that also run in release builds. Only a bug in this code makes them fail, never input or environment.</summary>
+/// <summary>
+/// Assertions that also run in release builds. A failure always means a bug in Quorate, never bad input or a faulty environment.
+/// </summary>
 internal static class Invariant
 {
     /// <summary>Throws if <paramref name="condition"/> is false, which stops the server.</summary>

@@ -1,31 +1,32 @@
 namespace Quorate.Kernel.Primitives;
 
 /// <summary>
-/// The instant up to which a delayed host has read everything that had arrived. Sessions are checked for silence only up to this instant.
+/// Tracks the read horizon: the instant up to which the host is assumed to have read all incoming messages. Session timeouts are measured
+/// against the horizon instead of the clock, so that a paused server does not expire sessions whose pings it has not read yet.
 /// </summary>
 /// <remarks>
-/// Input that arrived while the host was paused waits in its sockets and queues. So after a delay the horizon does not move until the host
-/// has run for a while. Then it moves to the instant at which the host resumed. A further delay only interrupts this time and does not
-/// restart it. So a host with repeated delays expires sessions late, but it does expire them.
-/// <para>
-/// A busy host is late as well, and a clock cannot tell its work from a pause. So each batch counts as running for up to a quarter of
-/// the time to read. A host that is late for every batch then moves its horizon with every fourth batch.
-/// </para>
+/// Input that arrives during a pause waits in sockets and queues. So after a pause the horizon stands still for a catch-up period, and then
+/// advances at least to the instant at which the host resumed. Another pause suspends the catch-up period but does not restart it, so a
+/// host that pauses repeatedly still expires sessions, only later.
+/// <para>A busy host also runs late, and the clock cannot distinguish that from a pause. So each late batch is credited with up to a
+/// quarter of the catch-up period. A host that is late for every batch then advances its horizon on every fourth batch.</para>
 /// </remarks>
 internal struct ReadHorizon(Instant began)
 {
-    /// <summary>The number of batches after which a host that is always late has read its sockets.</summary>
+    /// <summary>
+    /// The number of batches after which a constantly overloaded host is assumed to have read the backlog in its sockets.
+    /// </summary>
     public const int BatchesToRead = 4;
 
     private Instant _horizon = began;
-    private Instant _resumedAt = began;       // the end of the delay whose input the host is reading
+    private Instant _resumedAt = began;       // when the host resumed from the pause that it is now catching up on
     private Instant _readAt = began;          // when the host will have read the input that arrived before _resumedAt
-    private Instant _resumedLastAt = began;   // the end of the last further delay before _readAt
-    private TimeSpan _lastReadingTime;        // the time to read after that further delay; zero if there was none
+    private Instant _resumedLastAt = began;   // when the host last resumed from another pause during the catch-up
+    private TimeSpan _lastReadingTime;        // the catch-up time needed after _resumedLastAt; zero without such a pause
 
-    /// <summary>Records a delay that has just ended.</summary>
+    /// <summary>Records that the host has just resumed after a pause or other delay, and may have a backlog of unread input.</summary>
     /// <param name="lateness">The length of the delay.</param>
-    /// <param name="reading">How long the host must run to read the input that had arrived.</param>
+    /// <param name="reading">The catch-up period: how long the host must run to read its backlog.</param>
     /// <param name="ranAt">The last instant at which the host is known to have run.</param>
     /// <param name="now">The current instant.</param>
     public void Late(TimeSpan lateness, TimeSpan reading, Instant ranAt, Instant now)
@@ -46,7 +47,9 @@ internal struct ReadHorizon(Instant began)
             _lastReadingTime = reading;
     }
 
-    /// <summary>Advances the horizon as far as possible at an instant, and returns it.</summary>
+    /// <summary>
+    /// Advances the horizon and returns it. The result is <paramref name="now"/> unless the host is still catching up after a pause.
+    /// </summary>
     public Instant Advance(Instant now)
     {
         while (now >= _readAt)
@@ -62,7 +65,8 @@ internal struct ReadHorizon(Instant began)
     }
 
     /// <summary>
-    /// Returns the earliest time at which a session timeout due at <paramref name="due"/> can be acted on, given the delays so far.
+    /// Returns when a session timeout that is due at <paramref name="due"/> may fire. This can be later than the due time if the host is
+    /// still reading input that arrived during a pause.
     /// </summary>
     public readonly Instant EffectiveDeadline(Instant due) => due <= _horizon ? due : Instant.Later(due, _readAt);
 }

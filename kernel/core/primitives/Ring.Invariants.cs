@@ -3,11 +3,12 @@ namespace Quorate.Kernel.Primitives;
 internal sealed partial class Ring<T>
 {
     /// <summary>
-    /// The items, oldest first, without counting <see cref="Visits"/>. Invariant checks must not affect the server's work count.
+    /// Enumerates the items, oldest first, without incrementing <see cref="Visits"/>, so that invariant checks do not change the amount of
+    /// work that the simulator measures.
     /// </summary>
     public UncountedItems Uncounted => new(this);
 
-    /// <summary>Returns an item without counting a visit.</summary>
+    /// <summary>Returns the item at the given position without incrementing <c>Visits</c>.</summary>
     public ref readonly T Peek(int position) => ref _items[(_head + position) & (_items.Length - 1)];
 
     public struct UncountedItems(Ring<T> ring)

@@ -14,7 +14,7 @@ internal sealed partial class Ring<T>(int bound)
 
     public bool IsFull => Count == bound;
 
-    /// <summary>The number of item accesses, for the simulator.</summary>
+    /// <summary>The number of item accesses so far. The simulator uses it to measure how much work the server does.</summary>
     public long Visits { get; private set; }
 
     /// <summary>The item at <paramref name="position"/>, counted from the oldest.</summary>

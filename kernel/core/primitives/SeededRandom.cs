@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Quorate.Kernel.Primitives;
 
-/// <summary>A seeded random number generator (xoshiro256**, seeded through splitmix64). A seed gives equal numbers everywhere.</summary>
+/// <summary>
+/// A seeded random number generator (xoshiro256**, seeded through splitmix64). The same seed gives the same sequence on every platform.
+/// </summary>
 /// <remarks>The only source of random numbers in the kernel. The TCP host seeds it from the operating system's generator.</remarks>
 internal sealed class SeededRandom
 {
@@ -31,8 +33,8 @@ internal sealed class SeededRandom
     }
 
     /// <summary>
-    /// Creates another generator from the state of this one. This generator continues as if nothing had been drawn, so its sequence for a
-    /// recorded seed stays the same.
+    /// Derives a new generator without advancing this one, so that adding a call to this method does not change the sequence that a
+    /// recorded seed produces.
     /// </summary>
     public SeededRandom Split() => new(_a + BitOperations.RotateLeft(_c, 21) + BitOperations.RotateLeft(_d, 42));
 

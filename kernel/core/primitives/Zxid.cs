@@ -17,8 +17,8 @@ public readonly record struct Zxid(long Value) : IComparable<Zxid>
     internal Term Epoch => new((uint)((ulong)Value >> 32));
 
     /// <summary>
-    /// The counter within the epoch. The first entry of a leader's term has 0 and the first transaction 1, except in the first term of an
-    /// ensemble.
+    /// The counter within the epoch. It is 0 for the entry with which a leader starts its term, and 1 for the term's first transaction. A
+    /// cluster's first term is an exception.
     /// </summary>
     internal uint Counter => (uint)Value;
 

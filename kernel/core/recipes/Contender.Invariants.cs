@@ -3,13 +3,17 @@ namespace Quorate.Kernel.Recipes;
 internal sealed partial class Contender
 {
     /// <summary>Checks the state between two steps (docs/design/invariants.md).</summary>
-    /// <remarks>Unless it pauses, a contender always has a request, a watch or a timer that will wake it.</remarks>
+    /// <remarks>
+    /// The checks ensure that a contender cannot get stuck: unless it is backing off, it has a pending request, a watch or a timer that
+    /// will wake it.
+    /// </remarks>
     public void CheckInvariants()
     {
         if (IsOver)
             return;
 
-        // With two znodes in the queue, the contender would wait for itself.
+        // A create may be in flight only if the contender is known to have no znode. With two znodes in the queue, it would wait for
+        // itself.
         if (_creating != 0)
             Invariant.Holds(_ownName is null && !_isCreateUnknown && _searching == 0);
         if (_ownName is not null)

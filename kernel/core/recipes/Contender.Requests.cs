@@ -1,13 +1,15 @@
 namespace Quorate.Kernel.Recipes;
 
-/// <summary>The requests of a contender.</summary>
+/// <summary>This part builds and sends the contender's ZooKeeper requests.</summary>
 internal sealed partial class Contender
 {
     private const int IdentityBytes = 16;
 
     private ReadOnlySpan<byte> Acl => _settings.Acl.IsEmpty ? AclList.Open : _settings.Acl.Span;
 
-    /// <summary>Creates a unique prefix for a znode name, with the marker at its end. The service appends the number.</summary>
+    /// <summary>
+    /// Creates a unique znode name prefix: a random id followed by the lock mode's marker. The server appends the sequence number.
+    /// </summary>
     private byte[] NewPrefix()
     {
         Span<byte> identity = stackalloc byte[IdentityBytes];
@@ -33,7 +35,8 @@ internal sealed partial class Contender
     /// <summary>Creates the queue's path and missing ancestors as containers, which are deleted when they become empty.</summary>
     private void CreateParents(RecipeEffects effects)
     {
-        // The client's request limit may be too low for all creates together, so a retry skips the levels that were already accepted.
+        // A retry resumes at the first ancestor whose create was lost or throttled. Starting from the root again might never finish, if the
+        // client allows fewer outstanding requests than the path has levels.
         var skipped = _retriedParent ?? 0;
         _parentsFrom = _lastTicket + 1;
         _retriedParent = null;
@@ -92,7 +95,10 @@ internal sealed partial class Contender
         _searching = RequestChildren(effects);
     }
 
-    /// <summary>Reads the contender's znode to get its owner and its token. Watches it, because other clients may delete it.</summary>
+    /// <summary>
+    /// Reads the contender's znode to check its ephemeral owner and get its czxid, the fencing token. Also watches the znode, because
+    /// another client may delete it.
+    /// </summary>
     private void Verify(RecipeEffects effects)
     {
         Invariant.Holds(_ownName is not null);
@@ -116,7 +122,8 @@ internal sealed partial class Contender
     }
 
     /// <summary>
-    /// Reads and watches a znode with getData. If the znode is already deleted, exists would leak a watch that never fires.
+    /// Reads and watches the given queue znode. It uses <c>getData</c> rather than <c>exists</c>, because on an already deleted znode
+    /// <c>exists</c> would leave a watch that never fires.
     /// </summary>
     private ulong Watch(ReadOnlySpan<byte> name, RecipeEffects effects)
     {
@@ -147,7 +154,7 @@ internal sealed partial class Contender
         return path;
     }
 
-    /// <summary>Returns the name of a znode in this queue; empty for any other path.</summary>
+    /// <summary>Returns the given path relative to the queue's parent znode, or an empty span if it is not below that znode.</summary>
     private ReadOnlySpan<byte> NameIn(ReadOnlySpan<byte> path)
     {
         var length = _settings.Path.Length;

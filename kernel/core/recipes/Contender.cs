@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// A contender in a queue of ephemeral sequential znodes, from its first request until its znode is known to be deleted. It waits for a
-/// lock or a leadership and then holds it. The <see cref="LockMode"/> defines which of the two it is.
+/// The state machine of one contender for a lock or a leader election, as selected by its <see cref="LockMode"/>. It joins a queue of
+/// ephemeral sequential znodes, waits for its turn, holds the lock or leadership, and finally deletes its znode.
 /// </summary>
 /// <remarks>
 /// After each input, the next requests follow from the current state alone. Replies and events may come in any order, and more than once
@@ -31,24 +31,27 @@ internal sealed partial class Contender
     private readonly SeededRandom _random;
     private readonly Predecessors _predecessors;
     private Phase _phase;
-    private byte[] _prefix;              // the part of the name that identifies the znode if the reply to its create is lost
-    private byte[]? _ownName;            // the full name; null while no znode is known
-    private bool _isCreateUnknown;       // a create was sent and not answered
-    private bool _needsSync;             // no sync has followed that create, or the last one has failed
+    private byte[] _prefix;              // a unique name prefix, used to find the znode if the create reply is lost
+    private byte[]? _ownName;            // the name of the contender's znode; null while no znode is known
+    private bool _isCreateUnknown;       // a create reply was lost, so the znode may or may not exist
+    private bool _needsSync;             // a sync must precede the next search for a znode whose create reply was lost
     private bool _isWatched;             // the znode exists, belongs to this session and is watched
     private bool _isQueueStale = true;   // the queue has changed since it was listed, or was never listed
-    private bool _isListed;              // the predecessors come from a list with the contender's znode, or from the local queue
-    private bool _wasFenced;             // it was the contender's turn, but the fence had been reached
-    private bool _isOverloaded;          // no requests are sent until the pause is over
-    private bool _isLastTry;             // the timeout has passed, but it is not known yet whether the lock is free
+    // _predecessors is valid: it was computed from a getChildren reply that included the contender's znode, or from LocalQueue.
+    private bool _isListed;
+    // The contender reached the head of the queue, but could not take the lock because its session might have expired.
+    private bool _wasFenced;
+    private bool _isOverloaded;          // a request was throttled, so none is sent until _pausesUntil
+    // The wait has timed out, but the contender continues until TryUntil to find out whether the lock is free.
+    private bool _isLastTry;
     private ErrorCode _parentError;
     private ulong? _retriedParent;       // the level of the first ancestor whose create was lost or throttled
     private Instant _pausesUntil = Instant.Origin;
     private ulong _lastTicket;
-    // The ticket of the last request of each kind. Except for the sync, it is 0 while no such request is outstanding.
+    // The ticket (request number) of the outstanding request of each kind, or 0 if there is none. _syncing is not reset to 0.
     private ulong _creating, _syncing, _searching, _verifying, _listing, _deleting;
-    private ulong _parentsFrom, _parentsTo;   // the first and the last ticket of the creates of ancestors
-    private ulong _guessesTo;                 // the tickets up to this one belong to the creates of GuessedParents
+    private ulong _parentsFrom, _parentsTo;   // the ticket range of the requests that create missing ancestors
+    private ulong _guessesTo;                 // the last ticket of the speculative parent creates (see GuessedParents)
 
     private enum Phase : byte
     {
@@ -74,7 +77,7 @@ internal sealed partial class Contender
     /// <summary>The fencing token, available once the lock is acquired.</summary>
     public Zxid Token { get; private set; }
 
-    /// <summary>The guard for the owner's transactions, available once the lock is acquired.</summary>
+    /// <summary>The check that makes a transaction fail once the lock's znode is gone. Null until the lock is acquired.</summary>
     public Guard? Guard { get; private set; }
 
     /// <summary>The name of the contender's znode below the queue's path; empty while no znode is known.</summary>
@@ -83,10 +86,12 @@ internal sealed partial class Contender
     /// <summary>Whether the recipe has ended and needs no more steps.</summary>
     public bool IsOver => _phase == Phase.Finished;
 
-    /// <summary>Whether the contender holds the lock and the fence is not reached.</summary>
+    /// <summary>
+    /// Whether the owner may act as the lock holder: the contender holds the lock, and its session cannot have expired yet.
+    /// </summary>
     public bool MayAct(Instant now, Instant fenceAt) => _phase == Phase.Holding && !Fence.IsReached(now, fenceAt);
 
-    /// <summary>Returns the latest instant at which a tick is due, if the session's fence is at <paramref name="fenceAt"/>.</summary>
+    /// <summary>Returns the time by which the driver must deliver the next tick, given the session's current fence.</summary>
     public Instant DueAt(Instant fenceAt) =>
         _isOverloaded ? Instant.Earlier(_pausesUntil, DueByPhase(fenceAt)) : DueByPhase(fenceAt);
 
@@ -100,29 +105,36 @@ internal sealed partial class Contender
     };
 
     /// <summary>
-    /// Whether a reply has shown the state of the queue. If not, a timeout does not imply that someone else holds the lock.
+    /// Whether the contender has successfully listed the queue or read a predecessor. If it has not, a timeout may only mean that the
+    /// servers were unreachable, not that someone else holds the lock.
     /// </summary>
     public bool HasSeenQueue { get; private set; }
 
     /// <summary>
-    /// The number of znodes whose czxid has shown that they are later than the contender's znode. It is 0 until the counter of sequence
-    /// numbers has reached its maximum.
+    /// The number of possible predecessors that were ruled out because their czxid is later than that of the contender's znode. This
+    /// happens only after the parent's sequence counter has reached its maximum, when sequence numbers no longer give the order.
     /// </summary>
     public int RuledOut => _predecessors.RuledOut;
 
     /// <summary>The path of the queue, in UTF-8.</summary>
     public ReadOnlySpan<byte> Path => _settings.Path.Span;
 
-    /// <summary>Whether the lock was acquired, and no step has ended it yet.</summary>
+    /// <summary>
+    /// Whether the contender held the lock as of its last step. Unlike <c>MayAct</c>, this does not check the fence against the current
+    /// time.
+    /// </summary>
     public bool IsHolder => _phase == Phase.Holding;
 
     /// <summary>The state shared with the session's other contenders on this path. Set it before the first reply.</summary>
     public LocalQueue LocalQueue { get; set; } = new();
 
-    /// <summary>How many znodes at the end of the path are probably missing. Set it before the first step.</summary>
+    /// <summary>
+    /// How many trailing components of the lock path probably do not exist yet. The contender creates them speculatively before its own
+    /// znode, to save a round trip. Set it before the first step.
+    /// </summary>
     public int GuessedParents { get; set; }
 
-    /// <summary>How many znodes of the path this contender is known to have created.</summary>
+    /// <summary>How many components of the lock path this contender is known to have created.</summary>
     public int CreatedParents { get; private set; }
 
     private Instant GivesUpAt => _isLastTry ? _settings.TryUntil : _settings.WaitUntil;
@@ -146,7 +158,10 @@ internal sealed partial class Contender
         Advance(input, effects);
     }
 
-    /// <summary>Gives up after the timeout, unless there is still time to find out whether the lock is free.</summary>
+    /// <summary>
+    /// Ends the wait once <c>WaitUntil</c> has passed. A connected contender that has not yet seen the lock taken continues until
+    /// <c>TryUntil</c>, so that even a zero timeout can acquire a free lock.
+    /// </summary>
     private void HandleTimeout(in RecipeInput input, RecipeEffects effects)
     {
         var isQueueKnown = HasSeenQueue && _isListed && !_isQueueStale && _listing == 0;
@@ -199,10 +214,12 @@ internal sealed partial class Contender
 
     private void Join(RecipeEffects effects)
     {
-        // Retries do not guess: if the client has capacity for only one request, the guess would take it every time.
+        // Create parents speculatively only on the first attempt. If the client allows just one outstanding request, the speculative create
+        // would take that slot on every retry, and the real create would never be sent.
         if (_lastTicket == 0)
             CreateGuessedParents(effects);
-        // Find out first whether a znode exists. With two znodes in the queue, the contender would wait for itself forever (S-45).
+        // If a create reply was lost, look for the znode before creating another. With two znodes in the queue, the contender would wait
+        // for itself forever (incident S-45).
         if (_isCreateUnknown)
             Search(effects);
         else
@@ -224,7 +241,8 @@ internal sealed partial class Contender
     }
 
     /// <summary>
-    /// Acquires the lock, unless the fence is reached (simulation/docs/incidents.md#s-44-lock-granted-to-an-expired-waiter).
+    /// Acquires the lock, unless the session has passed its fence and so may have expired. In that case, tries again after a pause
+    /// (simulation/docs/incidents.md#s-44-lock-granted-to-an-expired-waiter).
     /// </summary>
     private void TryAcquire(in RecipeInput input, RecipeEffects effects)
     {
@@ -236,7 +254,8 @@ internal sealed partial class Contender
         }
         if (_wasFenced)
         {
-            // The session still exists. Check whether the znode still exists too: any client may have deleted it.
+            // The fence has advanced again, so the session survived. Re-read the contender's znode before acquiring, because another client
+            // may have deleted it in the meantime.
             _wasFenced = false;
             Verify(effects);
             return;
@@ -279,8 +298,8 @@ internal sealed partial class Contender
     }
 
     /// <summary>
-    /// Ends the wait or the ownership. The owner is notified before the release is sent, because the next contender may acquire the lock
-    /// then.
+    /// Stops waiting for or holding the lock. The owner is notified before the delete request is sent, because from that moment the next
+    /// contender may acquire the lock.
     /// </summary>
     private void End(LeaseEndReason reason, RecipeEffects effects, ErrorCode error = ErrorCode.Ok)
     {
@@ -291,7 +310,9 @@ internal sealed partial class Contender
         effects.End(reason, error);
     }
 
-    /// <summary>Finishes without a release, because the service deletes the znode with the session.</summary>
+    /// <summary>
+    /// Finishes the contender when its session is over. No delete is sent, because the ephemeral znode is removed with the session.
+    /// </summary>
     private void EndWithSession(RecipeEffects effects)
     {
         if (_phase != Phase.Releasing)

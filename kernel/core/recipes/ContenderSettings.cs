@@ -13,8 +13,8 @@ internal sealed record ContenderSettings
     public ReadOnlyMemory<byte> Data { get; init; }
 
     /// <summary>
-    /// The access control list of created znodes, encoded; empty for <see cref="AclList.Open"/>. All contenders of the queue need read
-    /// permission.
+    /// The encoded ACL for the znodes that the contender creates; empty means <see cref="AclList.Open"/>. It must grant read permission to
+    /// all other contenders, because they list the queue and watch their predecessors.
     /// </summary>
     public ReadOnlyMemory<byte> Acl { get; init; }
 

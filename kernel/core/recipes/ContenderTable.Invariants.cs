@@ -2,7 +2,9 @@ namespace Quorate.Kernel.Recipes;
 
 internal sealed partial class ContenderTable<TOwner>
 {
-    /// <summary>Checks the contenders and their indexes, after the driver has reported all steps.</summary>
+    /// <summary>
+    /// Checks the contenders and the table's indexes. Call it only when <c>Stepped</c> has been called for every contender step.
+    /// </summary>
     public void CheckInvariants(Func<TOwner, Contender> contenderOf)
     {
         var contenders = 0;
@@ -20,7 +22,7 @@ internal sealed partial class ContenderTable<TOwner>
             contenders++;
             holders += contender.IsHolder ? 1 : 0;
 
-            // A shared queue or path is counted at its first contender.
+            // Count each shared queue or watched path only once, for the first contender that uses it.
             queues += sharing[0] == entry ? 1 : 0;
             foreach (var path in entry.WatchedPaths)
                 watchedPaths += _watchers[path][0] == entry ? 1 : 0;

@@ -1,9 +1,12 @@
 namespace Quorate.Kernel.Recipes;
 
-/// <summary>The contenders of a session, indexed so that a tick or a watch event reaches only those that it concerns.</summary>
+/// <summary>
+/// A session's lock and election contenders, indexed so that a tick or watch event is delivered only to the affected ones.
+/// </summary>
 /// <remarks>
-/// The fence moves with each pong, and is the same for all holders. So the fence is not among the timers: the holders are only counted, and
-/// searched once the fence is reached. All results are copies, because the driver changes the table while it goes through them.
+/// All lock holders share one deadline, the session's fence, which moves with every pong. To avoid updating a timer per holder each time,
+/// the table only counts the holders, and scans for them once the fence is reached. Methods return copies, because the driver modifies the
+/// table while iterating over the results.
 /// </remarks>
 /// <typeparam name="TOwner">The driver's state for each contender.</typeparam>
 internal sealed partial class ContenderTable<TOwner>
@@ -37,7 +40,7 @@ internal sealed partial class ContenderTable<TOwner>
 
     public bool HasHolders => _holders > 0;
 
-    /// <summary>Whether a contender queues below this znode, and so may watch any of its children.</summary>
+    /// <summary>Whether any contender uses the given path as its lock path, and so may be watching one of its children.</summary>
     public bool HasQueue(ReadOnlySpan<byte> path) => _queues.ContainsKey(Key(path));
 
     /// <summary>Returns when the next tick of a contender is due, if the session's fence is at <paramref name="fenceAt"/>.</summary>
@@ -86,7 +89,9 @@ internal sealed partial class ContenderTable<TOwner>
             Remove(contender, entry);
     }
 
-    /// <summary>Records that a reply has confirmed a watch of a contender. The next event of that path is for this contender.</summary>
+    /// <summary>
+    /// Records that the server has set a watch for the given contender, so that the next event on that path is delivered to it.
+    /// </summary>
     public void Watched(Contender contender, ReadOnlySpan<byte> path)
     {
         var key = Key(path);
@@ -124,7 +129,7 @@ internal sealed partial class ContenderTable<TOwner>
         return due;
     }
 
-    /// <summary>Returns all contenders, for a change of the session's state.</summary>
+    /// <summary>Returns all contenders, so that the driver can notify them of a session state change.</summary>
     public List<TOwner> All()
     {
         var all = new List<TOwner>(Count);

@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// A condition that makes a transaction fail without effect once a lock or a leadership is over: the transaction first checks the znode of
-/// the contender. A guard never becomes valid again.
+/// Makes a multi conditional on still holding a lock or leadership. The multi starts with a check of the holder's znode, so it fails
+/// without effect once that znode is deleted. A guard never becomes valid again.
 /// </summary>
 /// <remarks>
 /// The service executes a transaction at its position in the log, however long it was delayed and on whichever session it arrived. The next
@@ -16,7 +16,9 @@ internal sealed class Guard
 
     internal Guard(byte[] path) => _path = path;
 
-    /// <summary>Writes the start of a transaction's record. The guarded operations follow.</summary>
+    /// <summary>
+    /// Writes the check of the holder's znode as the first operation of a multi. The caller then appends the guarded operations.
+    /// </summary>
     public void Begin(JuteWriter writer)
     {
         RequestRecord.Operation(writer, OpCode.Check);

@@ -1,18 +1,19 @@
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// State shared by one session's contenders on one path, which lets them avoid listing a long queue (docs/design/client.md#recipes). It
-/// records only exclusive contenders.
+/// State shared by the contenders of one session that compete for the same lock path. It lets a contender find its predecessor without
+/// calling getChildren on a long queue (docs/design/client.md#recipes). Only contenders for exclusive locks are recorded.
 /// </summary>
 internal sealed class LocalQueue
 {
     private byte[]? _newest, _lastHolder;
 
-    /// <summary>The number of contenders that share this object, which <see cref="ContenderTable{TOwner}"/> counts.</summary>
+    /// <summary>The number of contenders that share this object. <see cref="ContenderTable{TOwner}"/> maintains the count.</summary>
     public int Contenders { get; set; }
 
     /// <summary>
-    /// Records a new znode. Returns the name of the previous local znode, if no other znode can be between the two; otherwise null.
+    /// Records a znode that this session has just created. Returns the name of the session's previous znode if their sequence numbers are
+    /// consecutive, which makes it the immediate predecessor; otherwise null.
     /// </summary>
     public byte[]? AddAndGetAdjacent(byte[] name)
     {
@@ -24,14 +25,18 @@ internal sealed class LocalQueue
 
     public void Acquired(byte[] name) => _lastHolder = name;
 
-    /// <summary>Records that a znode is gone or about to be deleted, so that the next contender wastes no read on it.</summary>
+    /// <summary>
+    /// Forgets a znode that is deleted or about to be, so that the session's next contender does not try to watch it as its predecessor.
+    /// </summary>
     public void Leaves(byte[]? name)
     {
         if (_newest == name)
             _newest = null;
     }
 
-    /// <summary>Whether a znode is known to have held the lock. Then every earlier contender is gone.</summary>
+    /// <summary>
+    /// Whether the given znode is the one with which this session last held the lock. If so, all znodes ahead of it are already gone.
+    /// </summary>
     public bool HasHeld(ReadOnlySpan<byte> name) => name.SequenceEqual(_lastHolder);
 
     private static bool TryParseOrder(ReadOnlySpan<byte> name, out int number) =>

@@ -1,12 +1,13 @@
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// How a contender takes part in a queue of sequential znodes: the marker in the name of its znode, and with which others it shares the
-/// lock.
+/// The kind of lock that a contender wants: election, exclusive, read, write or semaphore. It determines how the contender's znode is
+/// named, and which other contenders can hold the lock at the same time.
 /// </summary>
 /// <remarks>
-/// The name of a znode has a unique prefix, a marker for its lock mode, and the number assigned by the service. Readers share a lock, and
-/// so do the holders of a semaphore with the same number of permits. All other pairs exclude each other, in both layouts.
+/// A znode name consists of a unique prefix, a marker for the lock mode (such as "lock-"), and the sequence number. Readers share a lock,
+/// and so do the holders of a semaphore with the same number of permits. All other combinations are mutually exclusive, whether they use
+/// Curator's or kazoo's naming scheme.
 /// </remarks>
 internal sealed class LockMode
 {
@@ -49,7 +50,9 @@ internal sealed class LockMode
     /// <summary>Creates the mode of a write lock, which waits for all earlier contenders.</summary>
     public static LockMode Write(LeaseLayout layout = LeaseLayout.Curator) => Of(layout, CuratorWrite, KazooLock);
 
-    /// <summary>Creates the mode of a semaphore with a fixed number of permits, granted in order. Its marker contains the number.</summary>
+    /// <summary>
+    /// Creates the mode of a semaphore with a fixed number of permits, granted in order. The permit count is part of the znode name.
+    /// </summary>
     public static LockMode Semaphore(int permits)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(permits, 1);
@@ -59,7 +62,9 @@ internal sealed class LockMode
 
     internal ReadOnlySpan<byte> Marker => _marker;
 
-    /// <summary>Returns the number in the name of a contender's znode, of any mode; false for any other name.</summary>
+    /// <summary>
+    /// Parses the sequence number from a contender's znode name, in any lock mode. Returns false if it is not a contender's name.
+    /// </summary>
     internal static bool TryParseNumber(ReadOnlySpan<byte> name, out int number)
     {
         foreach (var marker in Markers)
@@ -73,11 +78,13 @@ internal sealed class LockMode
     internal static bool IsLockOrElection(ReadOnlySpan<byte> name) =>
         Has(name, CuratorLatch) || Has(name, CuratorLock) || Has(name, KazooLock);
 
-    /// <summary>Whether this mode and the znode of another contender are both readers.</summary>
+    /// <summary>Whether this mode is a read lock and the named znode also belongs to a reader, so that the two do not conflict.</summary>
     internal bool ReadsWith(ReadOnlySpan<byte> name) =>
         (_marker == CuratorRead || _marker == KazooRead) && (Has(name, CuratorRead) || Has(name, KazooRead));
 
-    /// <summary>Whether the znode of another contender takes one of this mode's permits, and leaves the others free.</summary>
+    /// <summary>
+    /// Whether the named znode belongs to a semaphore with the same permit count, so that it takes one permit rather than the whole lock.
+    /// </summary>
     internal bool SharesPermitsWith(ReadOnlySpan<byte> name) => Permits > 1 && Has(name, _marker);
 
     private static LockMode Of(LeaseLayout layout, byte[] curator, byte[] kazoo) =>
@@ -92,7 +99,7 @@ internal sealed class LockMode
         if (at < 0)
             return false;
         var digits = name[(at + marker.Length)..];
-        // ZooKeeper writes the number as %010d: ten characters, or eleven from −1,000,000,000 down.
+        // ZooKeeper formats the sequence number as %010d, which gives ten characters, or eleven for −1,000,000,000 and below.
         return digits.Length is 10 or 11 && System.Buffers.Text.Utf8Parser.TryParse(digits, out number, out var used)
             && used == digits.Length;
     }

@@ -1,14 +1,17 @@
 namespace Quorate.Kernel.Recipes;
 
-/// <summary>A session's guess of how much of its next lock path is missing, based on its previous locks.</summary>
+/// <summary>Predicts how many components of a session's next lock path do not exist yet, based on its previous locks.</summary>
 /// <remarks>
-/// With one lock per entity, such as /orders/17/lock, every path is new, and a create that fails to find its parent costs a commit. A
-/// contender that expects this sends the creates of the parents together with its own. A wrong guess costs rejected requests, but no round
-/// trip.
+/// With one lock per entity, such as /orders/17/lock, every path is new, so the first create would always fail with NoNode and waste a Raft
+/// commit. A contender that expects missing parents pipelines their creates ahead of the create of its own znode. If the parents already
+/// exist, the extra creates fail harmlessly and add no round trip.
 /// </remarks>
 internal sealed class NewPathGuess
 {
-    /// <summary>More than one, so that an application can alternate between a fixed lock and a lock per entity.</summary>
+    /// <summary>
+    /// The number of consecutive wrong guesses after which the session stops creating parents speculatively. It is more than one, so that
+    /// guessing continues if an application alternates between an existing lock path and new ones.
+    /// </summary>
     private const int WrongGuessesMax = 2;
 
     private int _wrongGuesses;

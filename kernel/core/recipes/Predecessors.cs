@@ -2,17 +2,17 @@ namespace Quorate.Kernel.Recipes;
 
 /// <summary>The nearest predecessors of a contender, nearest first, and whether they are watched.</summary>
 /// <remarks>
-/// A contender is blocked as long as its nearest conflicting predecessor exists or, for a semaphore, as many predecessors as there are
-/// permits. It watches only those znodes, and lists the queue again when one of them is deleted.
-/// <para>If the numbers do not tell which of two znodes is earlier, the other contender's znode counts as a predecessor until its czxid
-/// shows that it is later. That concerns only the znodes of the first list: all others were created after the contender's. While too few of
-/// them turn out to be earlier, each round reads twice as many znodes. So the first of many contenders needs few lists to learn that it is
-/// first.</para>
+/// A contender is blocked while a conflicting predecessor exists or, for a semaphore, while there are at least as many predecessors as
+/// permits. It watches only the nearest of these, and lists the queue again when one is deleted.
+/// <para>Once the parent's sequence counter is exhausted, sequence numbers no longer give the order. Another znode then counts as a
+/// predecessor until its czxid shows that it was created later. Only znodes in the contender's first getChildren reply need this check,
+/// because all others are newer than its own. The number of znodes read per round doubles until enough real predecessors are found, so the
+/// contender at the head of a long queue needs only a few getChildren calls.</para>
 /// </remarks>
 internal sealed class Predecessors(LockMode mode)
 {
     private Predecessor[] _nearest = [];
-    private bool _isExcluded;            // whether the predecessors exclude this contender, and do not share permits with it
+    private bool _isExcluded;            // a predecessor blocks this contender outright, instead of just taking one semaphore permit
     private bool _isFirstList = true;
     private HashSet<string>? _maybeEarlier;
     private int _ruledOut;
@@ -22,7 +22,10 @@ internal sealed class Predecessors(LockMode mode)
 
     public bool IsOwnTurn => !_isExcluded && _nearest.Length < mode.Permits;
 
-    /// <summary>Whether the lock is certainly not free: no predecessor can still turn out to be later.</summary>
+    /// <summary>
+    /// Whether the contender is certainly blocked: it is not its turn, and no predecessor still awaits the czxid check that might rule it
+    /// out.
+    /// </summary>
     public bool MustWait => !IsOwnTurn && Array.TrueForAll(_nearest, one => one.IsWatched || !IsMaybeEarlier(one.Name));
 
     public ref Predecessor this[int position] => ref _nearest[position];
@@ -32,12 +35,14 @@ internal sealed class Predecessors(LockMode mode)
         public byte[] Name;
         /// <summary>The estimated distance ahead of the contender, used only for sorting.</summary>
         public long Distance;
-        /// <summary>The outstanding read that sets the watch; 0 for none.</summary>
+        /// <summary>The request number of the outstanding getData that sets a watch on this predecessor; 0 if there is none.</summary>
         public ulong ReadTicket;
         public bool IsWatched;
     }
 
-    /// <summary>Takes a new list of the queue. Returns false if the contender's znode is not in it.</summary>
+    /// <summary>
+    /// Recomputes the predecessors from a getChildren reply. Returns false if the contender's own znode is not among the children.
+    /// </summary>
     public bool Update(PathList queue, ReadOnlySpan<byte> own)
     {
         if (!LockMode.TryParseNumber(own, out var number))
@@ -74,7 +79,8 @@ internal sealed class Predecessors(LockMode mode)
     }
 
     /// <summary>
-    /// Records that a znode was created after the contender's. Returns whether that changes the next list's predecessors.
+    /// Records that the named znode was created after the contender's own. Returns true if it had counted as a possible predecessor, in
+    /// which case the predecessors must be recomputed.
     /// </summary>
     public bool RuleOut(ReadOnlySpan<byte> name)
     {
@@ -111,7 +117,9 @@ internal sealed class Predecessors(LockMode mode)
         return -1;
     }
 
-    /// <summary>The number of znodes whose czxid has shown that they are later.</summary>
+    /// <summary>
+    /// The number of possible predecessors that were ruled out because their czxid is later than that of the contender's znode.
+    /// </summary>
     public int RuledOut => _ruledOut;
 
     public int FindByTicket(ulong ticket)
@@ -123,8 +131,8 @@ internal sealed class Predecessors(LockMode mode)
     }
 
     /// <summary>
-    /// Returns whether a znode counts as earlier than the contender's. If the numbers do not tell, a znode of the first list is recorded as
-    /// possibly earlier.
+    /// Returns whether the named znode counts as being ahead of the contender's. If the sequence numbers cannot decide, a znode that was in
+    /// the first getChildren reply is assumed to be ahead until its czxid rules it out.
     /// </summary>
     private bool ClassifyAsEarlier(ReadOnlySpan<byte> name, int other, int own)
     {
@@ -140,13 +148,15 @@ internal sealed class Predecessors(LockMode mode)
     private static string Key(ReadOnlySpan<byte> name) => Encoding.Latin1.GetString(name);
 
     /// <summary>
-    /// Ranks a znode by its number, and then by its place in the list. Once the sequence counter is exhausted, this order is a guess, which
-    /// decides only how many requests a contender needs.
+    /// Estimates how far another znode is ahead of the contender's, by sequence number and then by position in the getChildren reply. Once
+    /// the sequence counter is exhausted, the estimate may be wrong, which costs extra requests but does not affect correctness.
     /// </summary>
     private static long Distance(int other, int own, bool isListedAfterOwn) =>
         (2L * unchecked((uint)(own - other))) + (isListedAfterOwn ? 1 : 0);
 
-    /// <summary>Inserts a znode and keeps the nearest ones, nearest first.</summary>
+    /// <summary>
+    /// Inserts the named znode into an array sorted by ascending distance. If the array is full, the farthest znode is dropped.
+    /// </summary>
     private static void Insert(Predecessor[] nearest, ref int count, ReadOnlySpan<byte> name, long distance)
     {
         var at = count;

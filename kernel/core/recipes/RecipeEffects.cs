@@ -4,13 +4,16 @@ namespace Quorate.Kernel.Recipes;
 internal enum RecipeEffectKind : byte
 {
     /// <summary>
-    /// Send the request <see cref="RecipeEffect.Op"/> with the record in its bytes. Its completion repeats
-    /// <see cref="RecipeEffect.Ticket"/>.
+    /// Send a request of type <see cref="RecipeEffect.Op"/>, whose body is in <c>Bytes</c>. The driver must report its completion with the
+    /// same <see cref="RecipeEffect.Ticket"/>.
     /// </summary>
     Request,
     /// <summary>The lock or leadership is acquired, with the token <see cref="RecipeEffect.Token"/>.</summary>
     Acquired,
-    /// <summary>The lock or leadership has ended, or will not begin; <see cref="RecipeEffect.Reason"/> says why. Reported once.</summary>
+    /// <summary>
+    /// The lock or leadership has ended, or the attempt to acquire it has failed; <see cref="RecipeEffect.Reason"/> says why. Reported
+    /// once.
+    /// </summary>
     Ended,
     /// <summary>The recipe has ended. Its znodes are deleted, or will be with the session.</summary>
     Finished,
@@ -20,10 +23,10 @@ internal enum RecipeEffectKind : byte
 internal readonly record struct RecipeEffect
 {
     public required RecipeEffectKind Kind { get; init; }
-    /// <summary>The number of the request.</summary>
+    /// <summary>The number that the recipe assigned to the request, to match it with its completion.</summary>
     public ulong Ticket { get; init; }
     public OpCode Op { get; init; }
-    /// <summary>The position of the record in the arena.</summary>
+    /// <summary>Where the serialized request body is stored in the arena of <c>RecipeEffects</c>.</summary>
     public Slice Bytes { get; init; }
     /// <summary>The fencing token: the czxid of the contender's znode. It is higher than that of every earlier owner.</summary>
     public Zxid Token { get; init; }
@@ -32,7 +35,7 @@ internal readonly record struct RecipeEffect
     public ErrorCode Error { get; init; }
 }
 
-/// <summary>The effects of recipes, in order, and the arena that holds the records.</summary>
+/// <summary>The effects of recipes, in order, and the arena that holds their serialized request bodies.</summary>
 internal sealed class RecipeEffects
 {
     private readonly Arena _arena = new(1024, 1 << 20);
@@ -42,7 +45,7 @@ internal sealed class RecipeEffects
 
     public RecipeEffect this[int position] => _effects[position];
 
-    /// <summary>The record of a request, valid until the next step.</summary>
+    /// <summary>Returns the serialized request body of the given effect. It is valid until the next step.</summary>
     public ReadOnlySpan<byte> Record(in RecipeEffect effect) => _arena[effect.Bytes];
 
     /// <summary>Removes all effects after they have been performed.</summary>

@@ -16,7 +16,7 @@ internal enum RecipeInputKind : byte
     Done,
     /// <summary>A watch was triggered by <see cref="RecipeInput.Event"/>; Bytes is the path.</summary>
     Event,
-    /// <summary>The owner ends the recipe. It releases what it holds and deletes its znodes.</summary>
+    /// <summary>The application asks the recipe to stop. The recipe releases any lock that it holds and deletes its znodes.</summary>
     Release,
 }
 
@@ -30,7 +30,7 @@ internal readonly ref struct RecipeInput
     public required SessionId Session { get; init; }
     public required SessionState State { get; init; }
     public required RecipeInputKind Kind { get; init; }
-    /// <summary>The recipe's number of the request, for <see cref="RecipeInputKind.Done"/>.</summary>
+    /// <summary>For <see cref="RecipeInputKind.Done"/>: the number that the recipe assigned to the completed request.</summary>
     public ulong Ticket { get; init; }
     /// <summary>The outcome of the request, for <see cref="RecipeInputKind.Done"/>.</summary>
     public RequestOutcome Outcome { get; init; }

@@ -1,11 +1,12 @@
 namespace Quorate.Kernel.Recipes;
 
-/// <summary>What the numbers in the names of sequential znodes say about their order (docs/design/client.md#recipes).</summary>
+/// <summary>Decides whether sequential znodes can be ordered by their sequence numbers (docs/design/client.md#recipes).</summary>
 internal static class SequenceNumbers
 {
     /// <summary>
-    /// Whether the number was assigned before the sequence counter was exhausted. The counter stays at 2³¹ − 1, so many znodes get that
-    /// number. ZooKeeper then also gives negative numbers to creates that overlap. Only the czxid orders such znodes.
+    /// Whether the given sequence number reflects creation order, which holds until the parent's counter reaches 2³¹ − 1. From then on,
+    /// many znodes get that same number, and ZooKeeper gives negative numbers to concurrent creates. Such znodes can be ordered only by
+    /// czxid.
     /// </summary>
     public static bool TellsOrder(int number) => number is >= 0 and < int.MaxValue;
 }

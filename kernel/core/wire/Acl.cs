@@ -30,7 +30,7 @@ internal readonly ref struct AclEntry
 /// <summary>An encoded <c>vector&lt;ACL&gt;</c>, including its count, as a view of the frame. It is enumerated without copying.</summary>
 internal readonly ref struct AclList
 {
-    /// <summary>The encoded list that grants all permissions to every client, used for most znodes.</summary>
+    /// <summary>The encoded ACL that grants all permissions to world:anyone. Most znodes use it.</summary>
     public static ReadOnlySpan<byte> Open => "\0\0\0\u0001\0\0\0\u001F\0\0\0\u0005world\0\0\0\u0006anyone"u8;
 
     /// <summary>The encoded bytes, count first; empty if null.</summary>
@@ -42,7 +42,7 @@ internal readonly ref struct AclList
     /// <summary>Whether the list was null.</summary>
     public bool IsNull { get; private init; }
 
-    /// <summary>Reads a list and checks that it is complete.</summary>
+    /// <summary>Reads an ACL. Marks the reader as failed if the ACL is truncated.</summary>
     public static AclList Read(scoped ref JuteReader reader)
     {
         var whole = reader.Rest;

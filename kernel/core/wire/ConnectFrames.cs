@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Wire;
 
 /// <summary>
-/// The values of the protocol version in the handshake. ZooKeeper ignores this field: its clients send 0, and its servers always answer 0.
-/// Quorate uses it to tell a client whether the server confirms pongs.
+/// The values of the protocol version field in the handshake. ZooKeeper ignores this field: its clients send 0, and its servers always
+/// answer 0. Quorate uses it to negotiate confirmed pongs: ping replies that prove contact with the current leader.
 /// </summary>
 internal static class ProtocolVersion
 {
@@ -10,8 +10,8 @@ internal static class ProtocolVersion
     public const int ZooKeeper = 0;
 
     /// <summary>
-    /// "Quor". A client that sends it asks for confirmed pongs: the server sends a pong only after the current leader has recorded the
-    /// touch of the session. A server that answers with this value confirms its pongs.
+    /// "Quor" in ASCII. A client sends this value to ask for confirmed pongs, which means that the server answers a ping only after the
+    /// current leader has restarted the session's expiry timer. A server that gives this guarantee echoes the value.
     /// </summary>
     public const int ConfirmedPongs = 0x51756F72;
 }
@@ -30,7 +30,7 @@ internal readonly ref struct ConnectRequest
     /// <summary>The session to attach; none for a new session.</summary>
     public SessionId Session { get; private init; }
     public ReadOnlySpan<byte> Password { get; private init; }
-    /// <summary>Whether the frame had the optional last byte. The response then has it, too.</summary>
+    /// <summary>Whether the request ended with the optional readOnly flag. If so, the response includes that flag too.</summary>
     public bool HasReadOnly { get; private init; }
     /// <summary>Whether the client accepts a read-only server.</summary>
     public bool ReadOnly { get; private init; }
@@ -53,7 +53,8 @@ internal readonly ref struct ConnectRequest
     }
 
     /// <summary>
-    /// Writes a whole frame that asks for confirmed pongs. It has the optional last byte only if the client accepts a read-only server.
+    /// Writes a complete ConnectRequest frame that asks for confirmed pongs. The optional trailing readOnly flag is written only if the
+    /// client accepts a read-only server.
     /// </summary>
     public static void Write(
         JuteWriter writer, Zxid lastZxidSeen, int timeoutMilliseconds, SessionId session, ReadOnlySpan<byte> password,
@@ -106,7 +107,9 @@ internal static class ConnectResponse
 /// <summary>The response to a <see cref="ConnectRequest"/>, as read by the client.</summary>
 internal readonly ref struct ConnectResponseView
 {
-    /// <summary>Whether the server confirms pongs.</summary>
+    /// <summary>
+    /// Whether the server guarantees that it answers a ping only after the current leader has restarted the session's expiry timer.
+    /// </summary>
     public bool ConfirmsPongs { get; private init; }
     /// <summary>The granted session timeout in milliseconds; 0 if refused.</summary>
     public int TimeoutMilliseconds { get; private init; }
@@ -117,7 +120,9 @@ internal readonly ref struct ConnectResponseView
     /// <summary>Whether the server refused: the session does not exist, or no session could be opened.</summary>
     public bool IsRefused => TimeoutMilliseconds <= 0 || Session == SessionId.None;
 
-    /// <summary>Decodes the frame, with or without the optional last byte. Returns false if it is truncated or malformed.</summary>
+    /// <summary>
+    /// Decodes the frame, with or without the optional trailing readOnly flag. Returns false if it is truncated or malformed.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> frame, out ConnectResponseView answer)
     {
         var reader = new JuteReader(frame);

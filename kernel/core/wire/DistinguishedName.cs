@@ -1,7 +1,10 @@
 namespace Quorate.Kernel.Wire;
 
 /// <summary>The textual form of an x509 subject (RFC 2253), such as CN=client,O="Example, Inc",C=US.</summary>
-/// <remarks>Only the form is checked. Names are compared byte by byte, so an ACL must spell a subject as the host does.</remarks>
+/// <remarks>
+/// Only the syntax is checked. Names are compared byte by byte without normalization, so an ACL must spell a subject exactly as the server
+/// formats it from the client's certificate.
+/// </remarks>
 internal static class DistinguishedName
 {
     /// <summary>Whether the text consists of attribute assignments separated by commas, semicolons or plus signs.</summary>

@@ -1,9 +1,9 @@
 namespace Quorate.Kernel.Wire;
 
-/// <summary>Strings that a server returns to clients without validation, re-encoded as ZooKeeper does.</summary>
+/// <summary>Writes unvalidated client strings that the server echoes back, with the same bytes that ZooKeeper would send.</summary>
 /// <remarks>
-/// ZooKeeper decodes a string and encodes each UTF-16 unit separately. So a character outside the basic plane becomes two sequences of
-/// three bytes, and malformed bytes become U+FFFD. Znode paths contain neither, so only strings without validation need this class.
+/// ZooKeeper decodes a string and then encodes each UTF-16 code unit separately. So a character outside the Basic Multilingual Plane
+/// becomes two three-byte sequences, and malformed bytes become U+FFFD. Valid znode paths contain neither, so they do not need this class.
 /// </remarks>
 internal static class EchoedText
 {

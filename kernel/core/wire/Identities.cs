@@ -1,7 +1,9 @@
 namespace Quorate.Kernel.Wire;
 
 /// <summary>The authenticated identities of a connection: a list of (scheme, id) pairs in the order in which they were added.</summary>
-/// <remarks>The encoding consists of pairs of ustrings without a count. Duplicates are stored once.</remarks>
+/// <remarks>
+/// The list is encoded as consecutive pairs of length-prefixed UTF-8 strings, with no leading count. It has no duplicates.
+/// </remarks>
 internal readonly ref struct Identities(ReadOnlySpan<byte> bytes)
 {
     private readonly ReadOnlySpan<byte> _bytes = bytes;
@@ -9,7 +11,7 @@ internal readonly ref struct Identities(ReadOnlySpan<byte> bytes)
     /// <summary>Enumerates the pairs in order.</summary>
     public Enumerator GetEnumerator() => new(_bytes);
 
-    /// <summary>Whether the list contains an identity.</summary>
+    /// <summary>Whether the connection has the identity with the given scheme and id.</summary>
     public bool Contains(ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id)
     {
         foreach (var identity in this)
@@ -18,7 +20,7 @@ internal readonly ref struct Identities(ReadOnlySpan<byte> bytes)
         return false;
     }
 
-    /// <summary>Whether the list contains an identity of a scheme.</summary>
+    /// <summary>Whether the connection has any identity with the given scheme.</summary>
     public bool HasScheme(ReadOnlySpan<byte> scheme)
     {
         foreach (var identity in this)

@@ -12,7 +12,7 @@ internal readonly record struct IpAddress(UInt128 Bits)
 {
     public const int Width = 128;
 
-    /// <summary>The number of leading bits that identify a mapped address.</summary>
+    /// <summary>The length in bits of the ::ffff:0:0/96 prefix of an IPv4-mapped address.</summary>
     public const int MappedWidth = 96;
 
     private const int GroupsMax = 8;
@@ -116,8 +116,8 @@ internal readonly record struct IpAddress(UInt128 Bits)
 internal readonly record struct IpPrefix(IpAddress Address, int Length)
 {
     /// <summary>
-    /// Parses an address with an optional prefix length after a slash: up to 32 for a dotted quad, and up to 128 for an IPv6 literal. A
-    /// mapped literal counts as IPv4, so its prefix length must be at least 96.
+    /// Parses an address with an optional prefix length after a slash: up to 32 for a dotted quad, and up to 128 for an IPv6 literal. An
+    /// IPv4-mapped literal such as ::ffff:10.0.0.0 counts as IPv4, so its prefix length must be at least 96.
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out IpPrefix prefix)
     {
@@ -134,7 +134,7 @@ internal readonly record struct IpPrefix(IpAddress Address, int Length)
         return !address.IsIPv4 || prefix.Length >= IpAddress.MappedWidth;
     }
 
-    /// <summary>Whether an address has the same family and the same leading bits.</summary>
+    /// <summary>Whether the given address is within this prefix and has the same address family.</summary>
     public bool Contains(IpAddress other) =>
         other.IsIPv4 == Address.IsIPv4 && (Length == 0 || (other.Bits ^ Address.Bits) >> (IpAddress.Width - Length) == 0);
 }

@@ -38,7 +38,7 @@ internal ref struct JuteReader(ReadOnlySpan<byte> bytes)
     /// <summary>Reads a big-endian 64-bit integer.</summary>
     public long Long() => Take(sizeof(long), out var span) ? BinaryPrimitives.ReadInt64BigEndian(span) : 0;
 
-    /// <summary>Reads a buffer or string. Null and empty differ only in <paramref name="isNull"/>.</summary>
+    /// <summary>Reads a buffer or string. A null value is returned as an empty span, with <paramref name="isNull"/> set.</summary>
     public ReadOnlySpan<byte> Buffer(out bool isNull)
     {
         var length = Int();
@@ -57,7 +57,9 @@ internal ref struct JuteReader(ReadOnlySpan<byte> bytes)
         return span;
     }
 
-    /// <summary>Reads the count of a vector: −1 is null, and other negative counts are empty.</summary>
+    /// <summary>
+    /// Reads the element count of a vector. Any negative count is returned as 0, and −1 also sets <paramref name="isNull"/>.
+    /// </summary>
     public int Count(out bool isNull)
     {
         var count = Int();

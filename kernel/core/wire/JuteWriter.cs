@@ -42,7 +42,7 @@ internal readonly struct JuteWriter(Arena arena)
     /// <summary>Writes bytes without a length prefix.</summary>
     public void Raw(ReadOnlySpan<byte> value) => Arena.Append(value);
 
-    /// <summary>Reserves a 32-bit integer for <see cref="Patch"/>.</summary>
+    /// <summary>Reserves space for a 32-bit integer that <see cref="Patch"/> fills in later, and returns its offset.</summary>
     public int Gap() => Arena.Reserve(sizeof(int)).Offset;
 
     /// <summary>Writes the integer reserved by <see cref="Gap"/>.</summary>

@@ -3,7 +3,10 @@ namespace Quorate.Kernel.Wire;
 /// <summary>The textual form of a sasl identity: a user name such as bob, or a Kerberos principal such as bob/admin@EXAMPLE.COM.</summary>
 internal static class KerberosName
 {
-    /// <summary>Whether ZooKeeper accepts the text in an ACL: a name with @ is a principal with at most two components.</summary>
+    /// <summary>
+    /// Whether ZooKeeper accepts the text as a sasl id in an ACL. A name that contains @ must have the form user@REALM or
+    /// user/instance@REALM.
+    /// </summary>
     public static bool IsValid(ReadOnlySpan<byte> text)
     {
         var at = text.IndexOf((byte)'@');

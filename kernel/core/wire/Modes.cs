@@ -1,6 +1,7 @@
 namespace Quorate;
 
-// These are the flags of a create on the wire. The operation matters, too: docs/protocol.md#create-modes.
+// The values are those of the flags field in a create request. Their meaning also depends on the request's opcode
+// (docs/protocol.md#create-modes).
 /// <summary>Specifies the kind of znode.</summary>
 public enum ZnodeKind
 {

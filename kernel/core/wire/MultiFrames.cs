@@ -20,7 +20,9 @@ internal readonly record struct MultiHeader(OpCode Op, bool Done, ErrorCode Erro
         writer.Int(-1);
     }
 
-    /// <summary>Writes a whole error result. The code is in the header and repeated after it.</summary>
+    /// <summary>
+    /// Writes the error result of one operation in a multi. The wire format has the error code twice: in the header and as the body.
+    /// </summary>
     public static void WriteError(JuteWriter writer, ErrorCode error)
     {
         Write(writer, OpCode.Error, error);

@@ -3,9 +3,14 @@ namespace Quorate.Kernel.Wire;
 /// <summary>A result of a multi or multiRead, as a view of the reply (docs/protocol.md#multi-results).</summary>
 internal readonly ref struct MultiResult
 {
-    /// <summary>The kind of the result, not of the request: servers before ZooKeeper 3.9 answer a create2 as a create.</summary>
+    /// <summary>
+    /// The opcode of the result, which can differ from that of the request: servers before ZooKeeper 3.9 answer a create2 as a create.
+    /// </summary>
     public OpCode Op { get; private init; }
-    /// <summary>The error code if <see cref="Op"/> is <see cref="OpCode.Error"/>; Ok if a failed multi undid the operation.</summary>
+    /// <summary>
+    /// The error code, if <see cref="Op"/> is <see cref="OpCode.Error"/>. Ok then means that this operation was rolled back because a later
+    /// operation in the multi failed.
+    /// </summary>
     public ErrorCode Error { get; private init; }
     /// <summary>The path created by a create.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }

@@ -86,9 +86,9 @@ internal enum OperationKind : byte
     Sync,
     /// <summary>Changes the replicated state through the log.</summary>
     Write,
-    /// <summary>Changes the members of the ensemble. The leader decides when.</summary>
+    /// <summary>Changes the cluster membership. The leader decides when to start the change.</summary>
     Membership,
-    /// <summary>Exists only inside a multi. Alone it is handled as <see cref="None"/>.</summary>
+    /// <summary>Valid only inside a multi. As a standalone request, it is rejected like <see cref="None"/>.</summary>
     MultiOnly,
 }
 
@@ -106,7 +106,7 @@ internal readonly ref struct OperationInfo(OperationKind kind, ReadOnlySpan<byte
 /// <summary>The table of request types. A new request type needs a row here and its handler.</summary>
 internal static class Operations
 {
-    /// <summary>Returns the row of a request type.</summary>
+    /// <summary>Returns the properties of the given request type.</summary>
     internal static OperationInfo Of(OpCode op) => op switch
     {
         OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl =>
@@ -143,15 +143,18 @@ internal static class Operations
     /// <summary>Whether a server answers the request type with Unimplemented, and closes the connection.</summary>
     internal static bool IsUnknown(OpCode op) => Of(op).Kind is OperationKind.None or OperationKind.MultiOnly;
 
-    /// <summary>Whether the request may have changed something if its reply is lost.</summary>
+    /// <summary>Whether the request type modifies replicated state, so that a lost reply leaves its outcome unknown.</summary>
     public static bool Changes(OpCode op) => Of(op).Kind is OperationKind.Write or OperationKind.Membership;
 
-    /// <summary>Whether a client sends the request by itself. Callers cannot send it.</summary>
+    /// <summary>
+    /// Whether the request type is reserved for the client library itself, such as ping, or is invalid. Applications cannot send it.
+    /// </summary>
     internal static bool IsInternal(OpCode op) => op is OpCode.Ping or OpCode.SetWatches2 || Of(op).Kind == OperationKind.None;
 
     /// <summary>
-    /// Whether a reply proves that a leader has heard from the session. The reply to a write proves it only with a code that results from
-    /// applying the write. Any server may send an early refusal by itself (unknown, throttled, not authenticated).
+    /// Whether a reply proves that a leader has heard from the session. For a write, the result code must be one that comes from applying
+    /// the committed entry. Other errors (unknown operation, throttled, not authenticated) prove nothing, because a server can return them
+    /// without contacting the leader.
     /// </summary>
     internal static bool IsProofOfLeader(OpCode op, ErrorCode error) => Of(op).Kind switch
     {

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Wire;
 
-/// <summary>The record of reconfig, which changes the membership incrementally or as a whole.</summary>
+/// <summary>The body of a reconfig request, which either adds and removes members or replaces the whole membership.</summary>
 internal readonly ref struct ReconfigRequest
 {
     /// <summary>The servers to add, separated by commas; empty if null.</summary>

@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Wire;
 
-/// <summary>The body of a reply to create, or with a Stat to create2, createContainer and createTTL, as a view of the frame.</summary>
+/// <summary>
+/// The body of a reply to a create request, as a view of the frame. Replies to create2, createContainer and createTTL include a Stat.
+/// </summary>
 internal readonly ref struct CreateReply
 {
     /// <summary>The path of the created znode, including its number if it is sequential.</summary>
@@ -24,7 +26,7 @@ internal readonly ref struct DataReply
         new() { Data = reader.Buffer(out var isNull), DataIsNull = isNull, Stat = Stat.Read(ref reader) };
 }
 
-/// <summary>The body of a reply to getChildren, or with a Stat to getChildren2.</summary>
+/// <summary>The body of a reply to getChildren or getChildren2. Only getChildren2 returns a Stat.</summary>
 internal readonly ref struct ChildrenReply
 {
     /// <summary>The names of the children, in no particular order.</summary>

@@ -22,7 +22,7 @@ internal readonly record struct RequestHeader(int Xid, OpCode Op)
     }
 }
 
-/// <summary>The record of create, create2, createContainer and createTTL.</summary>
+/// <summary>The body of a create, create2, createContainer or createTTL request.</summary>
 internal readonly ref struct CreateRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
@@ -49,7 +49,8 @@ internal readonly ref struct CreateRequest
 }
 
 /// <summary>
-/// The record of delete, check, and all other requests with a path and an integer (addWatch: mode; removeWatches, checkWatches: type).
+/// The body of a request that consists of a path and an integer. The integer is the version for delete and check, the mode for addWatch,
+/// and the watcher type for removeWatches and checkWatches.
 /// </summary>
 internal readonly ref struct PathIntRequest
 {
@@ -63,7 +64,7 @@ internal readonly ref struct PathIntRequest
         new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull, Value = reader.Int() };
 }
 
-/// <summary>The record of setData.</summary>
+/// <summary>The body of a setData request.</summary>
 internal readonly ref struct SetDataRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
@@ -82,7 +83,7 @@ internal readonly ref struct SetDataRequest
     }
 }
 
-/// <summary>The record of setACL.</summary>
+/// <summary>The body of a setACL request.</summary>
 internal readonly ref struct SetAclRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
@@ -96,10 +97,12 @@ internal readonly ref struct SetAclRequest
         new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull, Acl = AclList.Read(ref reader), Version = reader.Int() };
 }
 
-/// <summary>The record of exists, getData, getChildren and getChildren2: a path, and whether to watch it.</summary>
+/// <summary>The body of an exists, getData, getChildren or getChildren2 request: a path, and whether to watch it.</summary>
 internal readonly ref struct ReadRequest
 {
-    /// <summary>A marker appended to a getChildren record to request only the first children of a long list.</summary>
+    /// <summary>
+    /// A Quorate extension: a client appends this marker to a getChildren request to ask for only the first part of a long child list.
+    /// </summary>
     public static ReadOnlySpan<byte> FirstChildren => "quorate:first"u8;
 
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
@@ -112,7 +115,7 @@ internal readonly ref struct ReadRequest
         new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull, Watch = reader.Bool() };
 }
 
-/// <summary>The record of getACL, sync, getEphemerals and getAllChildrenNumber: a path.</summary>
+/// <summary>The body of a getACL, sync, getEphemerals or getAllChildrenNumber request, which is just a path.</summary>
 internal readonly ref struct PathRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
@@ -122,7 +125,7 @@ internal readonly ref struct PathRequest
     public static PathRequest Read(scoped ref JuteReader reader) => new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull };
 }
 
-/// <summary>The record of auth.</summary>
+/// <summary>The body of an auth request.</summary>
 internal readonly ref struct AuthRequest
 {
     /// <summary>The scheme, in UTF-8; empty if null.</summary>
@@ -131,7 +134,7 @@ internal readonly ref struct AuthRequest
 
     public static AuthRequest Read(scoped ref JuteReader reader)
     {
-        reader.Int();   // an unused type
+        reader.Int();   // skip the unused "type" field
         var scheme = reader.Buffer(out _);
         return new() { Scheme = scheme, Credentials = reader.Buffer(out _) };
     }

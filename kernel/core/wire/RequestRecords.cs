@@ -1,10 +1,10 @@
 namespace Quorate.Kernel.Wire;
 
-/// <summary>Writers for the records of requests, which follow the <see cref="RequestHeader"/> (docs/protocol.md#operations).</summary>
+/// <summary>Serializes request bodies (jute records), which follow the <see cref="RequestHeader"/> (docs/protocol.md#operations).</summary>
 internal static class RequestRecord
 {
     /// <summary>
-    /// Writes the record of create, create2 and createContainer. <paramref name="acl"/> is an encoded list such as
+    /// Writes the body of a create, create2 or createContainer request. <paramref name="acl"/> is an encoded ACL such as
     /// <see cref="AclList.Open"/>.
     /// </summary>
     public static void Create(JuteWriter writer, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, ReadOnlySpan<byte> acl, ZnodeKind kind)
@@ -15,14 +15,14 @@ internal static class RequestRecord
         writer.Int((int)kind);
     }
 
-    /// <summary>Writes the record of delete and check.</summary>
+    /// <summary>Writes the body of a delete or check request.</summary>
     public static void Versioned(JuteWriter writer, ReadOnlySpan<byte> path, int version)
     {
         writer.Buffer(path);
         writer.Int(version);
     }
 
-    /// <summary>Writes the record of setData.</summary>
+    /// <summary>Writes the body of a setData request.</summary>
     public static void SetData(JuteWriter writer, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, int version)
     {
         writer.Buffer(path);
@@ -30,24 +30,24 @@ internal static class RequestRecord
         writer.Int(version);
     }
 
-    /// <summary>Writes the record of exists, getData, getChildren and getChildren2.</summary>
+    /// <summary>Writes the body of an exists, getData, getChildren or getChildren2 request.</summary>
     public static void Read(JuteWriter writer, ReadOnlySpan<byte> path, bool watch)
     {
         writer.Buffer(path);
         writer.Bool(watch);
     }
 
-    /// <summary>Writes the record of getACL, sync, getEphemerals and getAllChildrenNumber.</summary>
+    /// <summary>Writes the body of a getACL, sync, getEphemerals or getAllChildrenNumber request.</summary>
     public static void Path(JuteWriter writer, ReadOnlySpan<byte> path) => writer.Buffer(path);
 
-    /// <summary>Writes the record of addWatch.</summary>
+    /// <summary>Writes the body of an addWatch request.</summary>
     public static void AddWatch(JuteWriter writer, ReadOnlySpan<byte> path, AddWatchMode mode)
     {
         writer.Buffer(path);
         writer.Int((int)mode);
     }
 
-    /// <summary>Writes the record of removeWatches and checkWatches.</summary>
+    /// <summary>Writes the body of a removeWatches or checkWatches request.</summary>
     public static void Watches(JuteWriter writer, ReadOnlySpan<byte> path, WatcherType type)
     {
         writer.Buffer(path);
@@ -61,7 +61,7 @@ internal static class RequestRecord
         writer.Buffer(credentials);
     }
 
-    /// <summary>Writes the record of reconfig. Lists are separated by commas, and empty if unused.</summary>
+    /// <summary>Writes the body of a reconfig request. Each server list is comma-separated; an empty list is written as null.</summary>
     public static void Reconfig(
         JuteWriter writer, ReadOnlySpan<byte> joining, ReadOnlySpan<byte> leaving, ReadOnlySpan<byte> members, long version)
     {

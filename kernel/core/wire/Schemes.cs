@@ -3,12 +3,12 @@ namespace Quorate.Kernel.Wire;
 /// <summary>The schemes of identities and ACL entries that a server supports, as encoded on the wire.</summary>
 internal static class Schemes
 {
-    /// <summary>Every client; its only id is <see cref="Anyone"/>.</summary>
+    /// <summary>The scheme that matches every client. Its only id is <see cref="Anyone"/>.</summary>
     public static ReadOnlySpan<byte> World => "world"u8;
     public static ReadOnlySpan<byte> Anyone => "anyone"u8;
-    /// <summary>In a list from a client, a placeholder for the authenticated identities of the client.</summary>
+    /// <summary>In an ACL sent by a client, a placeholder that the server replaces with the client's authenticated identities.</summary>
     public static ReadOnlySpan<byte> Auth => "auth"u8;
-    /// <summary>A user name and a password, as user:base64 of a hash.</summary>
+    /// <summary>Password authentication. The id is the user name, a colon, and a base64-encoded hash of the credentials.</summary>
     public static ReadOnlySpan<byte> Digest => "digest"u8;
     /// <summary>The address of the client.</summary>
     public static ReadOnlySpan<byte> Ip => "ip"u8;
@@ -18,9 +18,12 @@ internal static class Schemes
     public static ReadOnlySpan<byte> Sasl => "sasl"u8;
     /// <summary>The name of the ensemble that the client expects. It does not authenticate the client.</summary>
     public static ReadOnlySpan<byte> Ensemble => "ensemble"u8;
-    /// <summary>The superuser, to whom access control lists do not apply. It is never part of a list.</summary>
+    /// <summary>The scheme of the superuser, who bypasses all ACL checks. It never appears in an ACL.</summary>
     public static ReadOnlySpan<byte> Super => "super"u8;
-    /// <summary>The id of a superuser on the server's own machine, who may read the data directory. Others have an empty id.</summary>
+    /// <summary>
+    /// The id, in the super scheme, of an operator on the server's own machine who can read the data directory. All other superusers have
+    /// an empty id.
+    /// </summary>
     public static ReadOnlySpan<byte> LocalOperator => "local"u8;
 
     /// <summary>Whether the scheme is always available in ACL entries, regardless of the configuration.</summary>

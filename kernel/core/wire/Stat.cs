@@ -30,7 +30,7 @@ public readonly record struct Stat
     /// <summary>Gets or initializes the zxid that last created or deleted a child.</summary>
     public required Zxid Pzxid { get; init; }
 
-    /// <summary>Writes the 68 bytes.</summary>
+    /// <summary>Serializes the Stat in its 68-byte wire format.</summary>
     internal void Write(JuteWriter writer)
     {
         writer.Long(Czxid.Value);
@@ -46,7 +46,7 @@ public readonly record struct Stat
         writer.Long(Pzxid.Value);
     }
 
-    /// <summary>Reads the 68 bytes.</summary>
+    /// <summary>Deserializes a Stat from its 68-byte wire format.</summary>
     internal static Stat Read(scoped ref JuteReader reader) => new()
     {
         Czxid = new(reader.Long()),

@@ -8,7 +8,10 @@ internal static class Notification
 
     private const int SyncConnected = 3;
 
-    /// <summary>Writes a notification frame. <paramref name="zxid"/> is that of the change; −1 for an event after a reconnect.</summary>
+    /// <summary>
+    /// Writes a notification frame. <paramref name="zxid"/> is the zxid of the triggering change, or −1 for a missed event that is
+    /// delivered after a reconnect.
+    /// </summary>
     public static void Write(JuteWriter writer, WatchEvent what, ReadOnlySpan<byte> path, Zxid zxid)
     {
         var frame = writer.BeginFrame();
@@ -34,7 +37,10 @@ internal readonly ref struct NotificationView
     }
 }
 
-/// <summary>The record of setWatches and setWatches2: a client's watches before it reconnected (docs/protocol.md#setwatches).</summary>
+/// <summary>
+/// The body of a setWatches or setWatches2 request, with which a client re-registers its watches after a reconnect
+/// (docs/protocol.md#setwatches).
+/// </summary>
 internal readonly ref struct SetWatchesRequest
 {
     /// <summary>The xid that clients use for the request.</summary>

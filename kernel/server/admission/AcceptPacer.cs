@@ -5,38 +5,47 @@ namespace Quorate.Kernel.Admission;
 /// (docs/design/admission.md#paced-accepts).
 /// </summary>
 /// <remarks>
-/// While pacing, the host accepts only slightly more connections than the gate admits, and shrinks the listen backlog to a third of one
-/// tick's admissions. The operating system drops further connection attempts, and TCP retries them.
+/// While pacing is active, the host accepts only slightly more connections than the <c>AdmissionGate</c> admits, and shrinks the listen
+/// backlog to a third of the number admitted per tick. The operating system drops the excess connection attempts, and the clients' TCP
+/// stacks retry them.
 /// </remarks>
 internal sealed class AcceptPacer
 {
-    /// <summary>The number of connections that are accepted in a tick beyond those that are admitted.</summary>
+    /// <summary>While pacing, the host may accept this many more connections per tick than the admission gate lets through.</summary>
     private const int Spare = 4;
 
     private const int BusyTicksMin = 2;
 
     /// <summary>
-    /// The thresholds for a thundering herd: so many waiting addresses that round-robin among them protects nobody, and so many ticks to
-    /// admit them that most clients give up.
+    /// The thresholds for detecting a thundering herd: at least <c>CrowdAddresses</c> client addresses are waiting, and admitting them
+    /// would take at least <c>CrowdTicks</c> ticks. At that point per-address fairness no longer helps, and most clients would time out in
+    /// the queue.
     /// </summary>
     private const int CrowdAddresses = 1000, CrowdTicks = 8;
 
-    /// <summary>Pacing stops after this many ticks with no queue and no backlog overflow. TCP may wait 2 s before it retries.</summary>
+    /// <summary>
+    /// Pacing stops after this many consecutive ticks with an empty admission queue and no listen backlog overflow. The period must outlast
+    /// the 2 s that TCP may wait before it retries a dropped connection attempt.
+    /// </summary>
     private const int QuietTicksMax = 5;
 
     /// <summary>
-    /// Pacing stops after this many ticks in which most admitted connections get no ConnectResponse, as during an attack. Unlike the gate,
-    /// the listen backlog is not fair among addresses.
+    /// Pacing stops after this many consecutive ticks in which most admitted connections never get a ConnectResponse, which suggests an
+    /// attack. Pacing would then hurt legitimate clients, because the listen backlog, unlike the admission queue, is not fair among
+    /// addresses.
     /// </summary>
     private const int FruitlessTicksMax = 60;
 
     private TimeSpan _accepting;
-    private int _arrived, _admitted, _answered, _credit;   // in this tick
-    private int _rate;                                     // the recent peak of admissions in a tick
+    private int _arrived, _admitted, _answered, _credit;   // per-tick counters; _credit is the number of accepts still allowed
+    private int _rate;                                     // a decaying maximum of admissions per tick
     private bool _wasBacklogEmpty;
     private int _busyTicks, _backlogTicks, _quietTicks, _fruitlessTicks;
 
-    /// <summary>The listen backlog for each port (Linux allows one more); null while accepts are not paced.</summary>
+    /// <summary>
+    /// The listen backlog that the host should set on each port, or null while accepts are not paced. Linux queues one connection more than
+    /// this value.
+    /// </summary>
     public int? Backlog { get; private set; }
 
     public bool MayAccept(int unopened) => Backlog is null || unopened < _rate || _credit > 0;
@@ -54,7 +63,8 @@ internal sealed class AcceptPacer
     }
 
     /// <summary>
-    /// Refunds the accept credit of a client that has already disconnected, so that it does not delay clients in the backlog.
+    /// Allows one more accept in this tick, because an accepted client turned out to have disconnected already. Dead connections would
+    /// otherwise delay the live ones behind them in the listen backlog.
     /// </summary>
     public void CountAbandonedArrival() => _credit++;
 
@@ -74,8 +84,8 @@ internal sealed class AcceptPacer
         var isBusy = 4 * _accepting.Ticks > AdmissionGate.TickInterval.Ticks;
         _busyTicks = isBusy ? _busyTicks + 1 : 0;
         _backlogTicks = isBusy && !_wasBacklogEmpty ? _backlogTicks + 1 : 0;
-        // Only actual waiting, in the queue or the backlog, indicates overload. Abandoned connections do not: anybody can cause those at an
-        // idle server.
+        // Detect overload only from delays in the admission queue or the listen backlog. The number of abandoned connections is not used,
+        // because an attacker could inflate it even on an idle server.
         var isBehind = queueDelay > BusyTicksMin * AdmissionGate.TickInterval || _backlogTicks >= BusyTicksMin;
         var isCrowded = waitingAddresses >= Math.Max(CrowdAddresses, CrowdTicks * _rate);
         var hasReason = isBehind && (isCrowded || _busyTicks >= BusyTicksMin);
@@ -94,9 +104,9 @@ internal sealed class AcceptPacer
     }
 
     /// <summary>
-    /// Doubles the backlog while the host keeps up. A short backlog hides demand, because the queue stays empty however many attempts the
-    /// operating system drops. Growing it gradually reveals a thundering herd before the herd fills the full backlog with connections that
-    /// would be abandoned before they are accepted.
+    /// Returns the listen backlog for the next tick: doubled if the host keeps up, and otherwise a third of the admission rate. An empty
+    /// admission queue does not prove that the overload is over, because the operating system may be dropping many attempts. Restoring the
+    /// full backlog at once could fill it with clients that time out before they are accepted.
     /// </summary>
     private int NextBacklog(bool keepsUp) => keepsUp ? 2 * Math.Max(Backlog.GetValueOrDefault(), _rate / 3) + 1 : _rate / 3;
 }

@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Admission;
 
-/// <summary>The holders of a limited resource, by address. Each operation takes constant time.</summary>
+/// <summary>
+/// Tracks which connections hold a limited resource, such as handshake slots, grouped by client address so that eviction is fair. Each
+/// operation takes constant time.
+/// </summary>
 internal sealed class AddressShares<T> where T : class
 {
     private sealed class Share(ulong address) : LinkedList<T>
@@ -10,12 +13,13 @@ internal sealed class AddressShares<T> where T : class
 
     private readonly Dictionary<T, LinkedListNode<T>> _holders = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<ulong, LinkedListNode<Share>> _shares = [];
-    private readonly List<LinkedList<Share>> _bySize = [];   // from size 1 to the largest
+    private readonly List<LinkedList<Share>> _bySize = [];   // _bySize[n - 1] lists the addresses that have exactly n holders
 
     public int Count => _holders.Count;
 
     /// <summary>
-    /// The oldest holder of the address with the most holders, so that an attacker with many connections evicts only its own.
+    /// The connection to evict next: the oldest one from the address that has the most. An attacker who opens many connections therefore
+    /// evicts only its own.
     /// </summary>
     public T NextToEvict => _bySize[^1].First!.Value.First!.Value;
 
@@ -23,7 +27,10 @@ internal sealed class AddressShares<T> where T : class
 
     public T? OldestOf(ulong address) => _shares.TryGetValue(address, out var share) ? share.Value.First!.Value : null;
 
-    /// <summary>Returns whether some other address would still have more holders if this address gained one.</summary>
+    /// <summary>
+    /// Returns whether the given address is below its fair share: even with one more connection, it would have fewer than the address with
+    /// the most.
+    /// </summary>
     public bool IsBelowItsShare(ulong address) => CountOf(address) + 1 < _bySize.Count;
 
     public void Add(T holder, ulong address)

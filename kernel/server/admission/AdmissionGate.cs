@@ -1,30 +1,40 @@
 namespace Quorate.Kernel.Admission;
 
 /// <summary>
-/// Chooses which new connection a host works on next (docs/design/admission.md#the-admission-gate). The TCP host and the simulator share
-/// it.
+/// Admission control for new connections: decides whose handshake the host works on next (docs/design/admission.md#the-admission-gate).
+/// Used by the TCP host and the simulator.
 /// </summary>
 /// <remarks>
-/// The work for a connection consists of steps: one opens a plain connection, and TLS needs one for each message of the client. A host
-/// requests a turn when the bytes for a step have arrived, so a client that sends nothing keeps nobody waiting. Call
-/// <see cref="Advance"/> after each group of calls. Calls about a connection that has been dismissed do nothing. The limit
-/// <c>maxCnxns</c> is enforced later, when the server opens the connection.
+/// A connection is set up in steps: one for a plaintext connection, or one per client handshake message for TLS. The host queues a step
+/// with <c>RequestTurn</c> only once its bytes have arrived, so a silent client does not delay others. Call <see cref="Advance"/> after
+/// reporting a group of events. Calls for a connection that the gate has already dismissed (closed) do nothing. The <c>maxCnxns</c> limit
+/// is enforced later, when the connection is passed to the server.
 /// </remarks>
 internal sealed partial class AdmissionGate
 {
-    /// <summary>The queue delay that a burst may cause. A queue that lasts longer is overload.</summary>
+    /// <summary>
+    /// The acceptable queueing delay during a burst of new connections. If the queue stays non-empty for longer, the gate considers itself
+    /// overloaded.
+    /// </summary>
     public static readonly TimeSpan TargetDelay = TimeSpan.FromMilliseconds(100);
 
     public static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Only this many steps of a handshake have priority, so that a client cannot keep it by sending single bytes.</summary>
+    /// <summary>
+    /// A TLS handshake in progress has priority over new connections, but only for this many steps. Otherwise a client could keep its
+    /// priority by sending one byte at a time.
+    /// </summary>
     private const int PreferredSteps = 8;
 
-    /// <summary>How often the gate asks whether a waiting client has left. Until then its connection counts for the limits.</summary>
+    /// <summary>
+    /// How often the gate checks whether a queued client has disconnected. A dead connection counts against the limits until it is
+    /// detected.
+    /// </summary>
     private static readonly TimeSpan LeftCheckInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// A full window still admits one connection per interval, because a TLS connection may carry an operator's four-letter word.
+    /// Even at the limit on unanswered ConnectRequests, one connection is admitted per interval. It may carry an operator's four-letter
+    /// word, which over TLS cannot be recognized before the handshake.
     /// </summary>
     private static readonly TimeSpan TrickleInterval = TimeSpan.FromSeconds(1);
 
@@ -64,16 +74,20 @@ internal sealed partial class AdmissionGate
 
     private int Waiting => _ordinaryLine.Count + _needingSlots.Count;
 
-    /// <summary>Counts the time that the host has taken to accept a connection, and whether it had to wait for one.</summary>
+    /// <summary>Records how long the host took to accept a connection, and whether the listen backlog was empty.</summary>
     public void CountAccept(TimeSpan time, bool wasBacklogEmpty) => _pacer.CountAccept(time, wasBacklogEmpty);
 
-    /// <summary>Adds a connection that waits for its first bytes, or dismisses it immediately.</summary>
+    /// <summary>Registers a newly accepted connection, or closes it immediately if the gate is full or stopped.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="room">The limit on unopened connections; null to exempt this connection from the limit and from its count.</param>
+    /// <param name="room">
+    /// The maximum number of connections that have been accepted but not yet passed to the server. Null exempts this connection: it is
+    /// neither checked against the limit nor counted.
+    /// </param>
     /// <param name="now">The time.</param>
     public void Enter(PendingConnection connection, int? room, Instant now)
     {
-        // A reconnecting client may have abandoned its previous attempt, which must not count against its address.
+        // A reconnecting client may have abandoned an earlier connection that is still queued. Drop that one first, so that it does not
+        // count against the fair share of the client's address.
         if (_unopened.OldestOf(connection.Address) is { } former)
             DismissIfLeft(former, now);
         if (_isStopped)
@@ -95,7 +109,9 @@ internal sealed partial class AdmissionGate
             _room.Add(connection, connection.Address);
     }
 
-    /// <summary>Queues a connection whose client has sent the bytes for its next step. Its previous step may still be running.</summary>
+    /// <summary>
+    /// Queues the connection's next handshake step, once the client has sent the bytes for it. The previous step may still be running.
+    /// </summary>
     public void RequestTurn(PendingConnection connection, Instant now)
     {
         if (connection.State != PendingState.AwaitsClient)
@@ -110,14 +126,18 @@ internal sealed partial class AdmissionGate
             _pacer.CountAbandonedArrival();
     }
 
-    /// <summary>Frees the worker that ran a step, even if the connection has been dismissed or closed since.</summary>
+    /// <summary>
+    /// Records that a handshake step has finished, and frees its worker. Call it even if the connection was closed during the step.
+    /// </summary>
     public void EndStep(PendingConnection connection, Instant now)
     {
         RunningStepsOf(connection).Remove(connection);
         connection.Cost += now - connection.StepBeganAt;
     }
 
-    /// <summary>Records that the host passes a connection to the server. Returns false if it was dismissed before.</summary>
+    /// <summary>
+    /// Records that the host is passing the given connection to the server. Returns false if the gate has already closed it.
+    /// </summary>
     public bool TryOpen(PendingConnection connection)
     {
         if (connection.State != PendingState.AwaitsClient)
@@ -161,7 +181,7 @@ internal sealed partial class AdmissionGate
         Remove(connection);
     }
 
-    /// <summary>Dismisses the connections whose clients have left or are too slow, and renews the <see cref="Report"/>.</summary>
+    /// <summary>Closes the connections whose clients have disconnected or timed out, and updates the <see cref="Report"/>.</summary>
     public void Tick(Instant now)
     {
         var oldest = now;
@@ -187,7 +207,7 @@ internal sealed partial class AdmissionGate
                 Dismiss(connection, Dismissal.Stop);
     }
 
-    /// <summary>Assigns waiting steps to the free workers.</summary>
+    /// <summary>Starts queued handshake steps on the free workers.</summary>
     public void Advance(Instant now)
     {
         _hasStandingQueue = Waiting > 0 && now - _emptyAt > TargetDelay;
@@ -200,8 +220,11 @@ internal sealed partial class AdmissionGate
     private static bool IsUnopened(PendingConnection connection) =>
         connection.State is PendingState.AwaitsClient or PendingState.AwaitsTurn;
 
-    /// <summary>Returns whether the gate has waited this long for a client.</summary>
-    /// <remarks>Time is counted in ticks, so that a pause of the server does not count. The first tick may be partial.</remarks>
+    /// <summary>Returns whether the connection has spent at least <paramref name="time"/> waiting for bytes from its client.</summary>
+    /// <remarks>
+    /// The wait is measured in gate ticks instead of clock time, so that a server pause is not blamed on the client. The first tick is not
+    /// counted, because it may cover only part of an interval.
+    /// </remarks>
     private static bool HasWaitedForClient(PendingConnection connection, TimeSpan time) =>
         (connection.ClientTicks - 1) * TickInterval.Ticks >= time.Ticks;
 
@@ -223,12 +246,16 @@ internal sealed partial class AdmissionGate
     }
 
     /// <summary>
-    /// Picks the newest connection under overload (LIFO): the oldest client is about to time out, so work on it would be wasted.
+    /// Picks the next connection from the given queue: normally the oldest, but under overload the newest (LIFO), because the oldest client
+    /// is then about to time out and work on it would be wasted.
     /// </summary>
     private PendingConnection? AdvanceToNextNew(ConnectionsWaitingForAdmission line) =>
         HasWorker(forTls: line == _needingSlots) ? line.AdvanceToNext(newestFirst: IsOverloaded, _mayBegin) : null;
 
-    /// <summary>Whether a worker is free. Plain connections have their own, since a TLS step can take long, or hang on a file.</summary>
+    /// <summary>
+    /// Whether a worker is free for a TLS or a plaintext connection. Plaintext connections have a dedicated worker, because a TLS handshake
+    /// step can be slow or block on file I/O.
+    /// </summary>
     private bool HasWorker(bool forTls) => forTls ? _inTlsStep.Count < _limits.TlsWorkers : _inPlainStep.Count == 0;
 
     private List<PendingConnection> RunningStepsOf(PendingConnection connection) => connection.NeedsSlot ? _inTlsStep : _inPlainStep;
@@ -242,7 +269,9 @@ internal sealed partial class AdmissionGate
         return _handshakes.IsBelowItsShare(connection.Address) || HasWaitedForClient(_handshakes.NextToEvict, _limits.TimeoutWhenFull);
     }
 
-    /// <summary>Whether the address of a connection occupies all the workers that one address may have.</summary>
+    /// <summary>
+    /// Whether the given connection's client address already uses the maximum number of handshake workers allowed per address.
+    /// </summary>
     /// <remarks>
     /// One address may use most workers, because all clients may be behind a proxy. One worker is held back, so that an attacker's
     /// expensive handshakes cannot block other addresses.
@@ -311,9 +340,10 @@ internal sealed partial class AdmissionGate
         }
     }
 
-    /// <summary>Dismisses a connection whose client has left before the first step, and returns true if it was dismissed.</summary>
+    /// <summary>Closes a queued connection if its client disconnected before the handshake started. Returns true if it did so.</summary>
     /// <remarks>
-    /// A started handshake is always completed: the client may send its last handshake message and a request, and then close immediately.
+    /// A handshake that has started is not checked, because the client may have sent its last handshake message and a request just before
+    /// closing, and that request must still be served.
     /// </remarks>
     private bool DismissIfLeft(PendingConnection connection, Instant now)
     {

@@ -9,7 +9,10 @@ namespace Quorate.Kernel.Admission;
 /// <param name="WaitMax">The queueing time after which the client is assumed to be gone, even if its connection is still open.</param>
 internal sealed record AdmissionLimits(int TlsWorkers, int Handshakes, TimeSpan Timeout, TimeSpan TimeoutWhenFull, TimeSpan WaitMax)
 {
-    /// <summary>Returns the limits for the client ports. No client waits for longer than its session timeout.</summary>
+    /// <summary>
+    /// Returns the limits for the client ports. The maximum queueing time is based on the maximum session timeout, because no client waits
+    /// longer than that to connect.
+    /// </summary>
     public static AdmissionLimits ForClients(Settings settings, Limits limits, int workers) => new(
         workers, limits.TlsHandshakes, settings.HandshakeTimeout, TimeoutWhenFull: TimeSpan.FromSeconds(2),
         WaitMax: settings.MaxSessionTimeout + settings.HandshakeTimeout);

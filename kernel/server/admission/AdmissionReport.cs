@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Admission;
 
 /// <summary>The state of an <see cref="AdmissionGate"/> at its last tick.</summary>
-/// <param name="Waiting">The connections that wait for a turn.</param>
-/// <param name="QueueDelay">The longest of these waits so far.</param>
-/// <param name="Abandoned">All connections so far whose clients gave up before the answer to their ConnectRequest.</param>
-/// <param name="TimedOut">All connections so far that were closed because their clients were silent or slow.</param>
+/// <param name="Waiting">The number of connections that are queued for a handshake step.</param>
+/// <param name="QueueDelay">How long the oldest queued connection has been waiting.</param>
+/// <param name="Abandoned">The total number of clients that gave up before their ConnectRequest was answered.</param>
+/// <param name="TimedOut">The total number of connections that were closed because the client was silent or too slow.</param>
 internal readonly record struct AdmissionReport(long Waiting, TimeSpan QueueDelay, long Abandoned, long TimedOut);

@@ -2,22 +2,26 @@ namespace Quorate.Kernel.Admission;
 
 /// <summary>The limit on unanswered ConnectRequests. It adapts to their latency, like a congestion window.</summary>
 /// <remarks>
-/// An answer passes the queues of this member and of the leader, the network and the disks. Its delay with the smallest window is the
-/// base delay, and the rest is queueing. The window shrinks with each answer that is late, or that comes while nobody waits. Any other
-/// answer makes it grow, if at least half of the window is in use and no client has given up recently.
+/// The latency of a ConnectRequest includes the network, the disks, and queueing on this member and the leader. The latency measured at the
+/// minimum window size is the base delay; anything above it is attributed to queueing. Each response shrinks the window if it was late or
+/// if no connection is waiting for admission. Otherwise it grows the window, provided that at least half of the window is in use and no
+/// client has given up recently.
 /// </remarks>
 internal sealed partial class AdmissionWindow
 {
     private const int FloorMin = 2, FloorMax = 32;
 
-    /// <summary>The number of connections over which the cost is averaged.</summary>
+    /// <summary>The smoothing factor, in connections, of the moving average of connection setup time.</summary>
     private const int CostSamples = 8;
 
-    /// <summary>The number of answers for which the window does not grow after a client has given up.</summary>
+    /// <summary>
+    /// After a client gives up waiting, the window does not grow until this many more ConnectRequests have been answered.
+    /// </summary>
     private const int CautiousAnswers = 32;
 
     /// <summary>
-    /// The minimum window is the number of connections that the host can open in this time, which leaves CPU time for established clients.
+    /// Determines the minimum window size: the number of connections that the host can set up in this time. So expensive handshakes get a
+    /// smaller window, which leaves CPU time for established clients.
     /// </summary>
     private static readonly TimeSpan FloorTime = TimeSpan.FromMilliseconds(100);
 
@@ -28,12 +32,18 @@ internal sealed partial class AdmissionWindow
 
     private int Floor => (int)Math.Clamp(FloorTime.Ticks / (_cost.Ticks + 1), FloorMin, FloorMax);
 
-    /// <summary>Counts the time of a connection's steps, up to <see cref="FloorTime"/>, since the process may have been paused.</summary>
+    /// <summary>
+    /// Adds a connection's setup time to the moving average. The sample is capped at <see cref="FloorTime"/>, so that a process pause does
+    /// not distort the average.
+    /// </summary>
     public void CountCost(TimeSpan cost) => _cost += new TimeSpan((Math.Min(cost.Ticks, FloorTime.Ticks) - _cost.Ticks) / CostSamples);
 
     public void RecordRequest() => _unanswered++;
 
-    /// <summary>Counts an answer. The window grows only if it is needed, so each burst starts with a small window.</summary>
+    /// <summary>
+    /// Adjusts the window after a ConnectRequest has been answered. The window shrinks whenever no other connections are waiting, so each
+    /// new burst of connections starts with a small window.
+    /// </summary>
     public void RecordAnswer(TimeSpan delay, bool othersWait)
     {
         if (_aboveFloor == 0 || delay < _baseDelay)
@@ -50,8 +60,8 @@ internal sealed partial class AdmissionWindow
     }
 
     /// <summary>
-    /// Counts a connection that closed unanswered. If the client gave up, the window is halved, because even a latency within the target
-    /// may be too long for the clients.
+    /// Records that a connection closed before its ConnectRequest was answered. If the client gave up, the part of the window above the
+    /// minimum is halved, because the clients' timeouts may be shorter than the latency target.
     /// </summary>
     public void RecordEndWithoutAnswer(bool byClient)
     {

@@ -1,13 +1,17 @@
 namespace Quorate.Kernel.Admission;
 
-/// <summary>Connections that wait for a turn, oldest or newest first, and fair among addresses.</summary>
+/// <summary>
+/// A queue of connections awaiting a handshake step. It can be served oldest first or newest first, and is fair among client addresses.
+/// </summary>
 /// <remarks>
 /// With plain newest-first order, an attacker with many connections would always be next. So, as in FQ-CoDel, addresses with a single
 /// connection are served by arrival time, and all others round-robin. The two groups alternate.
 /// </remarks>
 internal sealed class ConnectionsWaitingForAdmission
 {
-    /// <summary>The number of addresses of each group that one search examines.</summary>
+    /// <summary>
+    /// The maximum number of addresses that <c>AdvanceToNext</c> examines in each of the two address lists, which bounds its cost.
+    /// </summary>
     private const int SearchMax = 16;
 
     private readonly Dictionary<PendingConnection, LinkedListNode<PendingConnection>> _places = [];
@@ -20,7 +24,9 @@ internal sealed class ConnectionsWaitingForAdmission
     public int AddressCount => _addresses.Count;
 
     /// <param name="connection">The connection.</param>
-    /// <param name="isAlone">Whether this is its first turn, and its address has no other connection at the gate.</param>
+    /// <param name="isAlone">
+    /// Whether this is the connection's first handshake step, and no other connection from its address is pending.
+    /// </param>
     public void Add(PendingConnection connection, bool isAlone)
     {
         if (!_addresses.TryGetValue(connection.Address, out var address))
@@ -43,8 +49,10 @@ internal sealed class ConnectionsWaitingForAdmission
         _addresses.Remove(connection.Address);
     }
 
-    /// <summary>Passes the turn to the next connection that may begin, and returns it, or null. It stays in the queue.</summary>
-    /// <remarks>The addresses that were examined rotate even if no connection may begin.</remarks>
+    /// <summary>
+    /// Returns the next connection that satisfies <paramref name="mayBegin"/>, or null. The connection is not removed from the queue.
+    /// </summary>
+    /// <remarks>The round-robin position moves past every examined address, even if the result is null.</remarks>
     public PendingConnection? AdvanceToNext(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {
         if (_isTurnOfRotation)

@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Admission;
 /// <summary>Classifies a connection by the first bytes that its client sent.</summary>
 internal static class FirstBytes
 {
-    /// <summary>The number of bytes that a host needs to look at.</summary>
+    /// <summary>The maximum number of initial bytes that a host needs to inspect to classify a connection.</summary>
     public const int Max = 4096;
 
     /// <summary>Returns whether the bytes begin with a four-letter word, with a whole frame, or with neither.</summary>
@@ -20,7 +20,10 @@ internal static class FirstBytes
         return ConnectRequest.TryRead(bytes.Slice(start, length), out _) && AreAutomatic(bytes[consumed..]);
     }
 
-    /// <summary>Returns whether the bytes are whole frames, each with a negative xid.</summary>
+    /// <summary>
+    /// Returns whether the bytes consist only of complete requests that client libraries send automatically, such as auth and setWatches.
+    /// These have negative xids.
+    /// </summary>
     public static bool AreAutomatic(ReadOnlySpan<byte> bytes)
     {
         var splitter = new FrameSplitter(int.MaxValue);

@@ -15,15 +15,16 @@ internal sealed class InputQueue<T>
 
     public int PriorityCount => _priority.Count;
 
-    /// <summary>The number of inputs so far, and so the position of the next one.</summary>
+    /// <summary>The total number of inputs ever enqueued. It is also the position (sequence number) that the next input gets.</summary>
     public long Added { get; private set; }
 
-    /// <summary>The position before which all inputs have been taken.</summary>
+    /// <summary>The position of the oldest input that is still queued, or <c>Added</c> if the queue is empty.</summary>
     public long OldestPosition => Math.Min(FirstPosition(_priority), FirstPosition(_ordinary));
 
     /// <summary>
-    /// The number of inputs so far that were the oldest when they were taken. Only these count as taken for the <see cref="InputPasses"/>:
-    /// a pass must not end while a ping that arrived before the pass began is still queued.
+    /// The total number of inputs that were dequeued without overtaking an older one. <see cref="InputPasses"/> counts only these as
+    /// progress. Otherwise priority inputs could make the backlog appear processed while an old ping is still queued, and its session could
+    /// expire.
     /// </summary>
     public long TakenInOrder { get; private set; }
 
@@ -58,7 +59,8 @@ internal sealed class InputQueue<T>
 internal static class InputPriority
 {
     /// <summary>
-    /// Returns whether an input comes from an authenticated member or is a disk completion, which other members also wait for.
+    /// Returns whether inputs of this kind overtake client traffic. Peer events do, and so do disk completions, because other members wait
+    /// for this member's flushes.
     /// </summary>
     public static bool HasPriority(this InputKind kind) =>
         kind is InputKind.PeerFrame or InputKind.PeerConnected or InputKind.PeerDisconnected or InputKind.DiskDone;

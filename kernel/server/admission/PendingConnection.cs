@@ -1,13 +1,13 @@
 namespace Quorate.Kernel.Admission;
 
-/// <summary>What a new connection waits for.</summary>
+/// <summary>The stage that a new connection has reached in admission control.</summary>
 internal enum PendingState : byte
 {
-    /// <summary>The connection has not entered the gate, or has left it.</summary>
+    /// <summary>The admission gate is not tracking the connection: it is not yet registered, fully admitted, or closed.</summary>
     Outside,
-    /// <summary>Waiting for bytes from the client, or running a step.</summary>
+    /// <summary>Waiting for bytes from the client, or running a handshake step.</summary>
     AwaitsClient,
-    /// <summary>Queued for its next step.</summary>
+    /// <summary>Queued until a worker can run its next handshake step.</summary>
     AwaitsTurn,
     /// <summary>Passed to the server, which waits for the ConnectRequest and enforces the timeout.</summary>
     Open,
@@ -19,49 +19,55 @@ internal enum PendingState : byte
 internal enum Dismissal : byte
 {
     None,
-    /// <summary>Its client gave up while it waited for a turn.</summary>
+    /// <summary>The client gave up while the connection was queued.</summary>
     Abandoned,
-    /// <summary>Its client has sent nothing in time.</summary>
+    /// <summary>The client sent no bytes before the timeout.</summary>
     Silent,
-    /// <summary>Its client has not completed the handshake in time.</summary>
+    /// <summary>The client did not complete the handshake in time.</summary>
     Slow,
-    /// <summary>Another handshake needed its slot.</summary>
+    /// <summary>The connection was evicted for another one, because the limit on concurrent handshakes was reached.</summary>
     NoSlot,
-    /// <summary>It was rejected or evicted at the limit on unopened connections.</summary>
+    /// <summary>
+    /// The connection was rejected or evicted because too many accepted connections were waiting to be passed to the server.
+    /// </summary>
     NoRoom,
     /// <summary>The server is stopping.</summary>
     Stop,
 }
 
-/// <summary>A new connection of a host, with its state in the <see cref="AdmissionGate"/>.</summary>
+/// <summary>A newly accepted connection, and its state in the <see cref="AdmissionGate"/>.</summary>
 /// <remarks>The gate calls the abstract members from within its own methods. They must neither block nor call the gate.</remarks>
-/// <param name="address">A number that is the same for all connections from one address.</param>
-/// <param name="silenceMax">How long the client may take for its first bytes.</param>
+/// <param name="address">A key that identifies the client's IP address.</param>
+/// <param name="silenceMax">How long the client may take to send its first bytes.</param>
 internal abstract class PendingConnection(ulong address, TimeSpan silenceMax)
 {
     public ulong Address => address;
 
     public TimeSpan SilenceMax => silenceMax;
 
-    /// <summary>Whether its first step begins a handshake that counts for <see cref="AdmissionLimits.Handshakes"/>.</summary>
+    /// <summary>
+    /// Whether the connection needs a handshake, as for TLS, that counts against <see cref="AdmissionLimits.Handshakes"/>.
+    /// </summary>
     public bool NeedsSlot { get; set; }
 
     public PendingState State { get; set; }
 
     public Dismissal Dismissal { get; set; }
 
-    /// <summary>The number of its steps that have begun.</summary>
+    /// <summary>The number of handshake steps that have been started for this connection.</summary>
     public int Steps { get; set; }
 
-    /// <summary>The total time that its steps have taken.</summary>
+    /// <summary>The total time spent running this connection's handshake steps.</summary>
     public TimeSpan Cost { get; set; }
 
-    /// <summary>The number of ticks at which it has waited for its client.</summary>
+    /// <summary>The number of gate ticks that this connection has spent waiting for bytes from the client.</summary>
     public int ClientTicks { get; set; }
 
     public Instant EnteredAt { get; set; }
 
-    /// <summary>When it began to wait for its turn, or for its answer.</summary>
+    /// <summary>
+    /// When the connection's current wait began, either in the admission queue or for the response to its ConnectRequest.
+    /// </summary>
     public Instant WaitsSince { get; set; }
 
     /// <summary>When the client was last known to be connected.</summary>
@@ -70,11 +76,15 @@ internal abstract class PendingConnection(ulong address, TimeSpan silenceMax)
     public Instant StepBeganAt { get; set; }
 
     /// <summary>
-    /// Returns whether the client has disconnected without leaving a request to serve. Called only before the first step.
+    /// Returns whether the client has disconnected without having sent a request that must still be served. Called only before the first
+    /// handshake step.
     /// </summary>
     public abstract bool HasLeft();
 
-    /// <summary>Makes the host run the next step soon, and call <see cref="AdmissionGate.EndStep"/> after it.</summary>
+    /// <summary>
+    /// Asks the host to schedule the connection's next handshake step. The host calls <see cref="AdmissionGate.EndStep"/> when the step is
+    /// done.
+    /// </summary>
     public abstract void BeginStep();
 
     /// <summary>Makes the host close the connection. <see cref="Dismissal"/> says why.</summary>

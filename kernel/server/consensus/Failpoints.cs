@@ -1,68 +1,69 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// A named hook for the simulator. At a branch failpoint, it can force a correct but rarely taken path. At a moment failpoint, it can
-/// inject a fault. No guarantee depends on either (simulation/docs/failpoints.md).
+/// A named hook for the simulator. There are two kinds: a "branch" forces the server down a correct but rarely taken code path, and a
+/// "moment" signals an event at which the simulator can inject a fault. The server's guarantees do not depend on either
+/// (simulation/docs/failpoints.md).
 /// </summary>
 internal enum Failpoint : byte
 {
-    // Branches that are taken for as long as they are enabled.
+    // Failpoints that force a rare code path for as long as they are enabled.
 
-    /// <summary>The leader has no room for proposals until its entries are applied.</summary>
+    /// <summary>The leader treats its log as full, and accepts no proposals until its existing entries are applied.</summary>
     LogFull,
-    /// <summary>The leader's log has no space even for housekeeping entries.</summary>
+    /// <summary>The leader treats its log as too full even for its own housekeeping entries, such as session expiries.</summary>
     UpkeepFull,
     /// <summary>A follower reports a full log until its earlier entries are flushed.</summary>
     FollowerFull,
     /// <summary>The leader refuses forwarded proposals.</summary>
     ForwardRefused,
-    /// <summary>A frame holds only half of the entries that the follower lacks.</summary>
+    /// <summary>The leader sends only half of a follower's missing entries in each append message.</summary>
     SplitAppend,
-    /// <summary>A batch applies a single entry.</summary>
+    /// <summary>The member applies only one committed entry per batch.</summary>
     SlowApply,
-    /// <summary>A batch writes only a few znodes of a snapshot.</summary>
+    /// <summary>The member writes only a few znodes of a snapshot per batch.</summary>
     SlowSnapshot,
     /// <summary>A snapshot is sent in small portions.</summary>
     SmallPortions,
     /// <summary>Applied entries are evicted from memory immediately.</summary>
     EvictEntries,
-    /// <summary>The leader does not end a joint membership yet.</summary>
+    /// <summary>The leader stays in joint consensus instead of appending the final configuration.</summary>
     StayJoint,
-    /// <summary>A follower writes a snapshot of its own while it receives another.</summary>
+    /// <summary>A follower writes its own snapshot while it is receiving one from the leader.</summary>
     TwoSnapshots,
 
-    // Branches that are taken once for each time that they are enabled.
+    // One-shot failpoints, which force a rare code path once and then disable themselves.
 
     /// <summary>The leader acts as if its process had paused repeatedly.</summary>
     LateAgain,
     /// <summary>The leader transfers leadership.</summary>
     TransferNow,
-    /// <summary>A follower starts an election without a pre-vote, as after a delayed transfer.</summary>
+    /// <summary>A follower starts an election without a pre-vote, as if it had received a delayed leadership transfer request.</summary>
     CampaignNow,
-    /// <summary>A follower forwards its proposals again before their timeout.</summary>
+    /// <summary>A follower resends its forwarded proposals to the leader without waiting for the retry timeout.</summary>
     ResendNow,
-    /// <summary>A follower gives up its touch report, as when its link breaks.</summary>
+    /// <summary>A follower treats its in-flight session activity report as lost, as if its connection to the leader had broken.</summary>
     ReportLost,
 
     // Moments: events at which the simulator can inject a fault.
 
-    /// <summary>The member has read its disk.</summary>
+    /// <summary>The member has finished recovering its state from disk.</summary>
     Recovered,
     /// <summary>The member has sent its vote.</summary>
     Voted,
     /// <summary>The member has won an election.</summary>
     Elected,
-    /// <summary>The leader has begun a transfer.</summary>
+    /// <summary>The leader has started a leadership transfer.</summary>
     TransferBegun,
     /// <summary>A follower has truncated its log.</summary>
     Truncated,
-    /// <summary>The member has appended a membership.</summary>
+    /// <summary>The member has appended a membership change to its log.</summary>
     MembershipAppended,
-    /// <summary>The leader has appended the end of a joint membership.</summary>
+    /// <summary>The leader has appended the configuration entry that ends joint consensus.</summary>
     JointLeft,
     /// <summary>The member has begun a snapshot.</summary>
     SnapshotBegun,
-    /// <summary>The member is about to name a received snapshot in its superblock.</summary>
+    /// <summary>The member has received a snapshot, and is about to record it in its superblock (its durable metadata file).</summary>
     SnapshotReceived,
     /// <summary>The leader has appended an entry that marks a session as silent.</summary>
     SilenceAppended,
@@ -70,23 +71,27 @@ internal enum Failpoint : byte
     SilenceEnded,
     /// <summary>The leader has appended the expiry of a session.</summary>
     ExpiryAppended,
-    /// <summary>The member has installed a received snapshot, and has no journal.</summary>
+    /// <summary>The member has installed a snapshot from the leader, and has not started a new journal yet.</summary>
     SnapshotInstalled,
 }
 
 /// <summary>A server's failpoints, as bit sets. Only the simulator creates them.</summary>
 internal sealed class Failpoints
 {
-    /// <summary>The first branch that is taken only once, and the first moment.</summary>
+    /// <summary>
+    /// The boundaries within the <c>Failpoint</c> enum: the first one-shot failpoint, and the first one that only signals an event.
+    /// </summary>
     public const Failpoint FirstSingle = Failpoint.LateAgain, FirstMoment = Failpoint.Recovered;
 
-    /// <summary>The branches to take. Change them only between batches.</summary>
+    /// <summary>A bit mask of the enabled failpoints. Change it only between batches.</summary>
     public uint Enabled { get; set; }
 
-    /// <summary>The branches that were taken and the moments that were passed, until you clear the set.</summary>
+    /// <summary>A bit mask of the failpoints that have fired since the simulator last cleared it.</summary>
     public uint Fired { get; set; }
 
-    /// <summary>Returns whether a branch is enabled, and records it as fired. A single-shot branch is then disabled.</summary>
+    /// <summary>
+    /// Returns whether the given failpoint is enabled. If so, records that it fired, and disables it if it is a one-shot failpoint.
+    /// </summary>
     public bool TryConsume(Failpoint branch)
     {
         var taken = Enabled & (1u << (int)branch);

@@ -2,36 +2,50 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>What consensus needs from the server: the journal, snapshots, and the contents of entries and state.</summary>
+/// <summary>
+/// The callbacks through which Raft accesses the rest of the server: the journal, snapshots, entry contents and state digests.
+/// </summary>
 internal interface IReplica
 {
     /// <summary>
-    /// Truncates the journal after a position, because another leader's log differs there. The entries are still in memory during the call.
-    /// A flush that is under way must not count for entries after the position.
+    /// Removes the journal entries after <paramref name="keep"/>, because they conflict with the leader's log. They are still in the
+    /// in-memory log during the call. A flush that is already in flight must not mark any later index as durable, because it covers the
+    /// removed entries and not their replacements.
     /// </summary>
     void Truncating(in LogPosition keep);
 
-    /// <summary>Returns the membership that an entry sets, or null for all other entries.</summary>
+    /// <summary>Decodes the new membership from the given entry body. Returns null if the entry is not a membership change.</summary>
     Membership? MembershipIn(ReadOnlySpan<byte> body);
 
-    /// <summary>The applied index of this member, and the digest of its state there.</summary>
+    /// <summary>This member's applied index, and the digest of its state machine at that index.</summary>
     (LogIndex Applied, Digest Digest) State { get; }
 
-    /// <summary>Returns the digest of the state after an entry; null if it is not known any more, or not yet.</summary>
+    /// <summary>
+    /// Returns the state machine's digest as of the given index; null if that entry is not applied yet or its digest is no longer kept.
+    /// </summary>
     Digest? StateAt(LogIndex index);
 
-    /// <summary>Reports the applied index and the digest of a follower. Different digests at the same index are a divergence.</summary>
+    /// <summary>
+    /// Reports a follower's applied index and state digest. If this member had a different digest at that index, the replicas have
+    /// diverged.
+    /// </summary>
     void PeerState(ServerId peer, LogIndex applied, Digest digest);
 
-    /// <summary>Returns whether the journal has the entry at an index, and the position before it is known.</summary>
+    /// <summary>
+    /// Returns whether a follower can be caught up from the journal starting at the given index. This requires both that entry and the log
+    /// position of its predecessor, which an append message must carry.
+    /// </summary>
     bool JournalHas(LogIndex index);
 
     /// <summary>
-    /// Reads the journal from an index on, for a follower that lacks entries that are not in memory any more. Ends with
-    /// <see cref="Raft.CaughtUp"/> or <see cref="Raft.CatchUpFailed"/>.
+    /// Starts reading the journal at <paramref name="from"/>, for a follower that needs entries that are no longer in memory. The server
+    /// reports the result by calling <see cref="Raft.CaughtUp"/> or <see cref="Raft.CatchUpFailed"/>.
     /// </summary>
     void ReadJournal(ServerId to, LogIndex from);
 
-    /// <summary>Sends a snapshot to a follower. Ends with <see cref="Raft.SnapshotDone"/> or <see cref="Raft.CatchUpFailed"/>.</summary>
+    /// <summary>
+    /// Starts sending a snapshot to the given follower. The server reports the result by calling <see cref="Raft.SnapshotDone"/> or
+    /// <see cref="Raft.CatchUpFailed"/>.
+    /// </summary>
     void SendSnapshot(ServerId to);
 }
