@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The command quorate history, on the folder of a running server.</summary>
+/// <summary>Tests <c>quorate history</c> against the data directory of a running server.</summary>
 public sealed class HistoryTests
 {
     [Fact(Timeout = 300_000)]
@@ -19,7 +19,7 @@ public sealed class HistoryTests
                 await using (var held = await first.Lock("/jobs/lock").AcquireAsync(cancellationToken: cancel))
                 {
                     tokens.Add(held.FencingToken);
-                    for (var i = 0; i < 50; i++)   // several snapshots
+                    for (var i = 0; i < 50; i++)   // enough writes to trigger several snapshots
                         await second.SetDataAsync("/jobs", "x"u8.ToArray(), cancellationToken: cancel);
                 }
                 tokens.Add((await first.Lock("/jobs/lock").AcquireAsync(cancellationToken: cancel)).FencingToken);

@@ -2,7 +2,10 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The hooks of the Helm chart and the Compose file must not destroy data. tests/kubernetes covers their normal use.</summary>
+/// <summary>
+/// Tests that the <c>quorate hook</c> commands, which the Helm chart and the Compose file run, never destroy data. Their normal use is
+/// covered by tests/kubernetes.
+/// </summary>
 [Slow]
 public sealed class HookTests
 {

@@ -10,7 +10,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The commands and the log with text, links and files that an attacker has chosen.</summary>
+/// <summary>Tests that the commands and the server log safely handle attacker-controlled text, symlinks and files.</summary>
 [Slow]
 public sealed class HostileInputTests : IDisposable
 {
@@ -46,7 +46,8 @@ public sealed class HostileInputTests : IDisposable
             RedirectStandardOutput = true,
         })!;
         Assert.Contains(Escaped, await terminal.StandardOutput.ReadToEndAsync(Cancel), StringComparison.Ordinal);
-        var config = _folder.Write("zoo.cfg", $"clientPort=x{Escaped}\\nx");   // the file has the same escape sequences
+        // The config parser decodes these escape sequences into control characters, so the error message must escape them again.
+        var config = _folder.Write("zoo.cfg", $"clientPort=x{Escaped}\\nx");
         Assert.Contains(Escaped + @"\u000ax", (await QuorateProcess.Run(Cancel, "serve", config)).Errors, StringComparison.Ordinal);
     }
 
@@ -297,7 +298,7 @@ public sealed class HostileInputTests : IDisposable
     [Fact]
     public void A_gzip_bomb_snapshot_is_rejected_with_bounded_memory()
     {
-        // After the header and two empty tables, the first path claims 2 GiB.
+        // A snapshot header and two empty tables, followed by a length prefix which claims that the first znode path is 2 GiB long.
         byte[] start = [.. "ZKSN"u8, 0, 0, 0, 2, .. new byte[16], 0x7f, 0xff, 0xff, 0xff];
         using var part = new MemoryStream();
         using (var packing = new GZipStream(part, CompressionLevel.Optimal))
@@ -454,7 +455,7 @@ public sealed class HostileInputTests : IDisposable
         Assert.Contains(advice, await shell.StandardError.ReadLineAsync(TestContext.Current.CancellationToken));
     }
 
-    /// <summary>Starts a shell in which "$@" is the command quorate.</summary>
+    /// <summary>Runs the given command line in <c>sh</c>. Within the line, <c>"$@"</c> expands to the quorate executable.</summary>
     internal static Process Shell(string line) => Process.Start(
         new ProcessStartInfo("sh", ["-c", line, "sh", .. QuorateProcess.Words])
         {

@@ -4,7 +4,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>quorate import, with data directories of the real ZooKeeper and with directories that it must reject.</summary>
+/// <summary>Tests <c>quorate import</c> on data directories written by a real ZooKeeper, and on directories that it must reject.</summary>
 [Slow]
 public sealed class ImportTests
 {
@@ -152,7 +152,8 @@ public sealed class ImportTests
         Assert.Equal(1, code);
         Assert.Contains("still running on", errors, StringComparison.Ordinal);
 
-        // With a symlinked directory and a renamed config file, only ZooKeeper's open files show that it uses this directory.
+        // Rename the config file and pass the data directory through a symlink. Import must still detect the running ZooKeeper, which it
+        // can now do only from the files that the process has open.
         session.Ask(OpCode.Create, static writer => Create(writer, "/a", 0));
         File.Move(theirs["zoo.cfg"], theirs["old.cfg"]);
         var link = theirs["link"];

@@ -3,7 +3,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The command quorate inspect: after a crash, with corrupt files, and with the folder of a running server.</summary>
+/// <summary>Tests <c>quorate inspect</c> on data directories that were left by a crash, are corrupt, or are still in use.</summary>
 [Slow]
 public sealed class InspectTests
 {
@@ -125,8 +125,8 @@ public sealed class InspectTests
             Assert.Equal(0, (await client.Create($"/n{i}", [1, 2, 3], 0, cancel)).Error);
             Assert.Equal(0, (await client.Set($"/n{i}", [4], cancel)).Error);
         }
-        // Waits until the server has finished its background work: the snapshot, and the tail mark, without which the loss of the last
-        // record looks like an incomplete write.
+        // Wait until the server has written the snapshot and the tail mark in the background. The tail mark records how far the log was
+        // flushed. Without it, a corrupt last record would look like a torn write and would not be reported as corruption.
         var stages = (Before: "", Now: Stage(server.Data));
         while (stages.Before != stages.Now || !Directory.EnumerateFiles(server.Data, "snapshot-*").Any())
         {
@@ -156,7 +156,10 @@ public sealed class InspectTests
         file.WriteByte((byte)(value ^ 1));
     }
 
-    /// <summary>Returns all files with their content and time, except the socket of a killed server.</summary>
+    /// <summary>
+    /// Lists the path, modification time and content hash of each file in the given directory, so that a test can detect changes. Skips the
+    /// socket file that a killed server leaves behind.
+    /// </summary>
     private static string Contents(string folder) =>
         string.Join('\n', Directory.GetFiles(folder).Where(IsData).Order(StringComparer.Ordinal).Select(path =>
         $"{path} {File.GetLastWriteTimeUtc(path):O} "

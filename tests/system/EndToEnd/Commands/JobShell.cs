@@ -2,10 +2,16 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>A server, and scripts of bash in which <c>$LOCK</c> runs a program under a lock.</summary>
+/// <summary>
+/// A test fixture that starts a server and runs bash scripts against it. In a script, <c>$LOCK program</c> runs the program while holding a
+/// lock.
+/// </summary>
 public sealed class JobShell : IAsyncLifetime
 {
-    /// <summary>Shell helpers. A program and its test script synchronize through the FIFOs <c>up</c> and <c>go</c>.</summary>
+    /// <summary>
+    /// Shell helpers that are prepended to every test script. The script synchronizes with the program that it runs under the lock through
+    /// the FIFOs <c>up</c> and <c>go</c>.
+    /// </summary>
     private const string Prelude = """
         exec 2>&1
         mkfifo -m 666 up go
@@ -31,13 +37,16 @@ public sealed class JobShell : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    /// <summary>Skips the test if it may not create namespaces.</summary>
+    /// <summary>Skips the test unless this process has the privileges to create Linux namespaces.</summary>
     public static async Task NeedNamespaces() => Assert.SkipUnless(
         OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess
         && (await Script.Run(new("unshare", "--pid --fork --mount-proc true"), TestContext.Current.CancellationToken)).Exit == 0,
         "requires root and namespaces");
 
-    /// <summary>Runs a script in a new folder, and returns what it prints. <c>$QUORATE</c> is the command, <c>$JOB</c> the lock.</summary>
+    /// <summary>
+    /// Runs the given bash script in a temporary directory, and returns its output. In the script, <c>$QUORATE</c> is the quorate
+    /// executable and <c>$JOB</c> is the znode path of the lock.
+    /// </summary>
     /// <param name="script">The script.</param>
     /// <param name="underFlock">Whether <c>$LOCK</c> is flock(1).</param>
     /// <param name="options">Options of quorate lock.</param>
@@ -47,7 +56,7 @@ public sealed class JobShell : IAsyncLifetime
         Tools.NeedFlock();
         using var folder = new TempFolder();
         var (quorate, job) = (string.Join(' ', QuorateProcess.Words), $"/{Guid.NewGuid():N}");
-        // .NET ignores SIGPIPE, and a script cannot undo that.
+        // .NET ignores SIGPIPE, child processes inherit that, and bash cannot reset an ignored signal. So let env restore the defaults.
         var start = new ProcessStartInfo("env", ["--default-signal", "bash", "-c", Prelude + script])
         {
             WorkingDirectory = folder.Path,

@@ -4,15 +4,18 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.EndToEnd.Commands;
 
 /// <summary>
-/// quorate lock and quorate elect run only one copy of a program at a time, whichever process is stopped or killed.
+/// Tests that <c>quorate lock</c> and <c>quorate elect</c> never run two copies of a program at once, whichever process is suspended or
+/// killed.
 /// </summary>
 [Slow]
 public sealed class JobTests : IAsyncLifetime
 {
-    /// <summary>A program that writes its fencing token into a ledger ten times a second.</summary>
+    /// <summary>A shell program that appends its fencing token to the ledger file (<c>$0</c>) ten times a second.</summary>
     private const string Program = "while :; do echo $QUORATE_FENCING_TOKEN >> \"$0\"; sleep 0.1; done";
 
-    /// <summary>A program without children that writes its process id into the ledger.</summary>
+    /// <summary>
+    /// A shell program that appends its process id to the ledger file (<c>$0</c>) and then sleeps. It has no child processes.
+    /// </summary>
     private const string Sleeper = "echo $$ >> \"$0\"; exec sleep 600";
 
     private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
@@ -132,7 +135,7 @@ public sealed class JobTests : IAsyncLifetime
             await Task.Delay(20, cancel);
         token = Tokens()[^1];
         second.Signal(Signals.Terminate);
-        await NextWrites(token, cancel);   // the first one runs again
+        await NextWrites(token, cancel);   // the first job regains the lock and restarts its program
     }
 
     [Fact(Timeout = 300_000)]
@@ -147,20 +150,26 @@ public sealed class JobTests : IAsyncLifetime
         await NextWrites(token, cancel);
     }
 
-    /// <summary>As with pkill -9 -f quorate. The process that writes is a child of the program.</summary>
+    /// <summary>
+    /// Simulates <c>pkill -9 -f quorate</c>, which kills both quorate and the guard process that supervises the program. The test waits for
+    /// a child of the program to die.
+    /// </summary>
     [Fact(Timeout = 120_000)]
     public async Task The_program_and_its_children_end_if_quorate_and_its_guard_are_killed_together()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var command = Start("lock", program: "sleep 600 & echo $! >> \"$0\"; wait");
         var child = await Writes(cancel);
-        command.Signal(Signals.Stop);   // so that it cannot react to the end of the guard
+        command.Signal(Signals.Stop);   // Suspend quorate, so that it cannot clean up when the guard process dies.
         Signals.Send(command.Guard, Signals.Kill);
         command.Signal(Signals.Kill);
         await Ends(child, cancel);
     }
 
-    /// <summary>The guard is stopped as well in the second case. Then quorate itself has to end the program.</summary>
+    /// <summary>
+    /// The guard process normally kills the program before the lease expires. If the guard is suspended, quorate must kill the program
+    /// itself.
+    /// </summary>
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
     [InlineData(true)]
@@ -178,10 +187,13 @@ public sealed class JobTests : IAsyncLifetime
         token = Tokens()[^1];
         network.Heal();
         second.Signal(Signals.Terminate);
-        await NextWrites(token, cancel);   // the first one runs again
+        await NextWrites(token, cancel);   // the first job is elected again and restarts its program
     }
 
-    /// <summary>SIGTERM is sent before the lease expires, so a program that exits immediately does so under a valid lease.</summary>
+    /// <summary>
+    /// During an outage, the program gets SIGTERM before the lease expires. If it exits immediately, the lease is still valid, and quorate
+    /// must not mistake that exit for normal completion.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task A_program_that_exits_promptly_on_SIGTERM_during_an_outage_is_restarted_afterwards()
     {
@@ -211,7 +223,8 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Starts a job without a terminal. With one, killing the guard can make Linux send SIGHUP to a stopped holder's group.
+    /// Starts the given quorate command under <c>setsid</c>, so that it has no controlling terminal. With a terminal, killing the guard
+    /// process can make Linux send SIGHUP to the process group of a suspended quorate.
     /// </summary>
     private CommandProcess Start(string command, string? server = null, string program = Program) => new(Tools.StartOf(
         "setsid", Tools.CommandLine(
@@ -221,7 +234,9 @@ public sealed class JobTests : IAsyncLifetime
     private Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments) =>
         QuorateProcess.Run(cancel, [arguments[0], "--server", _server.Endpoint, .. arguments[1..]]);
 
-    /// <summary>Waits until a program writes, and returns its token.</summary>
+    /// <summary>
+    /// Waits until a program has written to the ledger file, and returns the last value in it (a fencing token or a process id).
+    /// </summary>
     private async Task<long> Writes(CancellationToken cancel)
     {
         while (Tokens().Length == 0)
@@ -229,7 +244,10 @@ public sealed class JobTests : IAsyncLifetime
         return Tokens()[^1];
     }
 
-    /// <summary>Waits until another program writes, and checks that the ledger has the tokens in order: one program at a time.</summary>
+    /// <summary>
+    /// Waits until a program writes fencing tokens greater than <paramref name="former"/>. Then asserts that the tokens in the ledger file
+    /// never decrease, which shows that the old program stopped before the new one started.
+    /// </summary>
     private async Task NextWrites(long former, CancellationToken cancel)
     {
         while (Tokens().Count(token => token > former) < 5)
@@ -241,7 +259,7 @@ public sealed class JobTests : IAsyncLifetime
     {
         try
         {
-            // An orphan stays a zombie in a container whose first process does not wait for it.
+            // Treat a zombie as dead. In a container whose init process does not reap orphans, the zombie never disappears.
             while (!File.ReadAllText($"/proc/{process}/stat").Contains(") Z ", StringComparison.Ordinal))
                 await Task.Delay(20, cancel);
         }

@@ -1,11 +1,14 @@
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>quorate lock terminates all descendants of its program before it closes the session.</summary>
+/// <summary>Tests that <c>quorate lock</c> terminates all descendants of its program before it closes the session.</summary>
 /// <remarks>The session timeout is 60 s, so a lock that becomes free sooner was released, and did not expire.</remarks>
 [Slow]
 public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
 {
-    /// <summary>Descendants that ignore SIGTERM, each in another process group than quorate. One is an orphan.</summary>
+    /// <summary>
+    /// A script that takes the lock and starts three descendants that are hard to kill: they ignore SIGTERM and have left quorate's process
+    /// group, and one is an orphan.
+    /// </summary>
     private const string Tree = """
         program leaf 'trap "" TERM; echo $$ >>pids; exec sleep 600'; touch pids
         program tree 'timeout 600 ./leaf & (setsid ./leaf &); bash -c "set -m; ./leaf & wait" & wait'
@@ -14,7 +17,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
 
         """;
 
-    /// <summary>Prints the states of the descendants as the next holder sees them. It gives up before the session can expire.</summary>
+    /// <summary>
+    /// A script that acquires the lock next, and prints whether each descendant of the previous holder is still running. It waits for less
+    /// than the session timeout, so it gets the lock only if the previous holder released it.
+    /// </summary>
     private const string Next = """
 
         export -f state; $QUORATE lock $JOB --timeout 35 --session-timeout 60 -- bash -c 'echo $(for p in $(<pids); do state $p; done)'
@@ -63,8 +69,9 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     /// <summary>
-    /// quorate adopts orphans of a child that was started before the exec. Once it has reaped two later orphans, it must have seen the
-    /// unrelated process.
+    /// The shell starts a helper and then execs quorate, so quorate adopts the helper's orphans although they are not part of the job. The
+    /// helper orphans a long-running bystander and then two short-lived processes. Once those two are reaped, quorate must have seen the
+    /// bystander too.
     /// </summary>
     [Fact]
     public async Task Unrelated_orphans_are_reaped_on_exit_but_not_killed_when_the_guard_dies() =>
@@ -87,8 +94,8 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     /// <summary>
-    /// The process limit is lowered after the program starts. Root is exempt, so the job runs as another user. The thread pool is set to
-    /// retire idle threads immediately.
+    /// Lowers RLIMIT_NPROC once the program runs, so that quorate can create no more processes or threads. The job runs as an unprivileged
+    /// user, because the limit does not apply to root. Idle pool threads exit immediately, so none can be reused.
     /// </summary>
     [Theory]
     [InlineData("kill -USR1 $holder; wait $holder; echo $?", "7")]
@@ -145,7 +152,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         kill -KILL $waiter; until_ended $guard; $QUORATE ls $JOB | wc -l; echo >go; wait
         """));
 
-    /// <summary>Root without CAP_KILL cannot signal another user's process, like a user whose program runs under sudo.</summary>
+    /// <summary>
+    /// Simulates a program that runs under sudo, which quorate cannot kill: quorate runs as root without CAP_KILL, and the program runs as
+    /// another user.
+    /// </summary>
     [Fact]
     public async Task An_unkillable_process_is_reported_and_keeps_the_session_open()
     {
@@ -174,7 +184,8 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     /// <summary>
-    /// A test cannot enable cgroup v2 controllers, so a plain directory fakes the limits and links to the real cgroup.procs.
+    /// The test cannot enable cgroup v2 controllers to set real limits. Instead it replaces /sys/fs/cgroup with an ordinary directory that
+    /// holds fake limit files and a symlink to the real cgroup.procs.
     /// </summary>
     [Fact]
     public async Task No_job_cgroup_is_created_if_it_would_hide_a_memory_or_CPU_limit()
@@ -193,7 +204,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("1\n0\n0", output);
     }
 
-    /// <summary>A plain directory fakes the memory limit, and contains a symlink to a real cgroup.</summary>
+    /// <summary>
+    /// To fake a memory limit, the test replaces /sys/fs/cgroup with an ordinary directory that holds a memory.max file. The job's cgroup
+    /// in that directory is a symlink to a real cgroup, so that killing through it works.
+    /// </summary>
     [Fact]
     public async Task Under_a_memory_limit_another_users_process_is_moved_to_the_job_cgroup_only_to_be_killed()
     {
@@ -229,8 +243,14 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """));
     }
 
-    /// <summary>The program records each signal. Signals to the process group reach it directly, unless it has left the group.</summary>
-    /// <remarks>The sleeps outlast the <c>SignalCopies</c> windows in which the guard treats a signal as a duplicate.</remarks>
+    /// <summary>
+    /// The program logs every signal that it receives. A signal sent to the process group reaches it directly, so it must be forwarded only
+    /// if the program has left the group (the <c>setsid</c> case).
+    /// </summary>
+    /// <remarks>
+    /// The guard process treats a signal that is repeated within a short time as a duplicate (see <c>SignalCopies</c>). The script sleeps
+    /// for longer than that, so that its repeated signals count as new ones.
+    /// </remarks>
     [Theory]
     [InlineData("")]
     [InlineData("setsid")]
@@ -246,7 +266,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         touch end; wait $holder; code=$?; echo $(<got) $code
         """));
 
-    /// <summary>SIGUSR1 shows that the guard has finished starting. SIGCONT shows that it has signalled the remaining processes.</summary>
+    /// <summary>
+    /// The test synchronizes on two other signals. When the script receives SIGUSR1, the guard process has finished starting. When the
+    /// child receives SIGCONT, the guard has signalled the leftover processes, so no further SIGTERM can follow.
+    /// </summary>
     [Theory]
     [InlineData("$LOCK")]
     [InlineData("$QUORATE register s http://127.0.0.1:1 --kill-after 60 --")]
@@ -259,7 +282,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             kill -USR1 $!; read <go; kill -TERM -- -$!; wait $!; cat got
             """, options: "--kill-after 60"));
 
-    /// <summary>The guard reports the first failure and quorate the second, each before the session is closed.</summary>
+    /// <summary>
+    /// Standard error is a full pipe, so writes to it block. The guard process reports the missing program, and quorate reports the lost
+    /// lock. Both messages are written before the session is closed, so blocking on either would hang the command.
+    /// </summary>
     [Fact]
     public async Task A_blocked_standard_error_does_not_prevent_exit() => Assert.Equal("127\n125", await shell.Run("""
         mkfifo full; exec 7<>full; dd if=/dev/zero of=full oflag=nonblock bs=4096 2>/dev/null
@@ -278,21 +304,30 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """, options: "--tls-ca open/ca"));
     }
 
-    /// <summary>quorate survives SIGPIPE. If its job-signals companion process died, later group signals would arrive twice.</summary>
+    /// <summary>
+    /// The job-signals companion process detects signals that are sent to the whole process group, so that they are not forwarded as well.
+    /// Since quorate survives SIGPIPE, the companion must too, or the program would get later group signals twice.
+    /// </summary>
     [Fact]
     public async Task The_signal_companion_process_survives_SIGPIPE_to_the_process_group() => Assert.Equal("runs", await shell.Run("""
         set -m; $LOCK sh -c 'trap "" PIPE; trap "echo >up" USR1; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
         companion=$(pgrep -g $! -x job-signals); kill -PIPE -- -$!; kill -USR1 $!; read <up; state $companion; kill $!; wait
         """));
 
-    /// <summary>Simulates a group signal that quorate has not seen yet. xargs exits with 125 only if a signal killed its command.</summary>
+    /// <summary>
+    /// Simulates a signal to the process group that has reached the program and the job-signals companion, but not yet quorate. The test
+    /// runs quorate under xargs, whose exit code 125 proves that quorate was killed by a signal.
+    /// </summary>
     [Fact]
     public async Task Quorate_dies_of_a_group_signal_even_if_the_program_dies_of_it_first() => Assert.Equal("125", await shell.Run("""
         set -m; xargs $LOCK sh -c 'echo $$ >up; exec sleep 600' </dev/null 2>/dev/null & set +m; read program <up
         kill $(pgrep -g $! -x job-signals) $program; wait $!; echo $?
         """));
 
-    /// <summary>The program runs in a child cgroup of quorate's, so the signal has to be forwarded.</summary>
+    /// <summary>
+    /// The program runs in a cgroup nested inside quorate's. Signalling every process in quorate's cgroup therefore misses the program, and
+    /// the signal must be forwarded to it.
+    /// </summary>
     [Fact]
     public async Task A_signal_to_all_processes_in_the_cgroup_of_quorate_reaches_the_program()
     {

@@ -10,7 +10,7 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>"Lock down a cluster" in SECURITY.md, with the commands and the settings that are printed there.</summary>
+/// <summary>Tests the guide "Lock down a cluster" in SECURITY.md by extracting its commands and settings and running them.</summary>
 [Slow]
 public sealed partial class LockDownTests : IAsyncLifetime
 {
@@ -91,7 +91,8 @@ public sealed partial class LockDownTests : IAsyncLifetime
         ]);
         await using var billing = As(Billing);
         await using var tree = await billing.OpenTreeCacheAsync("/billing", cancellationToken: Cancel);
-        await tree.ReadSnapshotsAsync(Cancel).FirstAsync(static snapshot => snapshot.Count == 4, Cancel);   // two parents and the job's
+        // Wait until the job has created its znode. The four znodes are /billing, two intermediate parents, and the job's own.
+        await tree.ReadSnapshotsAsync(Cancel).FirstAsync(static snapshot => snapshot.Count == 4, Cancel);
         await AssertProtected("/billing");
         job.Signal(Signals.Terminate);
         await job.Exit(Cancel);
@@ -183,7 +184,10 @@ public sealed partial class LockDownTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Lets the other user try every change on every znode of a subtree, which must contain the expected paths.</summary>
+    /// <summary>
+    /// Asserts that the user "intern" can modify no znode in the subtree at <paramref name="root"/>, and that the subtree contains the
+    /// <paramref name="expected"/> paths.
+    /// </summary>
     private async Task AssertProtected(string root, params string[] expected)
     {
         await using var billing = As(Billing);
@@ -221,7 +225,9 @@ public sealed partial class LockDownTests : IAsyncLifetime
         _server.Configure("quorate.digestFile", file);
     }
 
-    /// <summary>A running server would read the file too, but only after some seconds.</summary>
+    /// <summary>
+    /// Rewrites the users file and restarts the server. A running server would reload the file too, but only after several seconds.
+    /// </summary>
     private async Task RestartWithUsers(params string[] credentials)
     {
         await _server.Kill();
@@ -245,7 +251,10 @@ public sealed partial class LockDownTests : IAsyncLifetime
     private static string Code(string heading, string start) =>
         CodeOf(heading).First(code => code.StartsWith(start, StringComparison.Ordinal));
 
-    /// <summary>Returns the inline code of a section, with the hashes filled in.</summary>
+    /// <summary>
+    /// Returns the inline code spans under the given heading of SECURITY.md, with the HASH and NEWHASH placeholders replaced by real
+    /// password hashes.
+    /// </summary>
     private static IEnumerable<string> CodeOf(string heading)
     {
         var section = Guide.Text.Split("\n### ").Single(text => text.StartsWith(heading, StringComparison.Ordinal));

@@ -3,12 +3,13 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>Commands on a system where a system call is unavailable, as in a sandbox or on a network file system.</summary>
+/// <summary>Tests the commands on a system where a system call is unavailable, as in a sandbox or on a network file system.</summary>
 [Slow]
 public sealed class MissingFeatureTests : IDisposable
 {
     /// <summary>
-    /// Returns C code that fails a system call with seccomp. LD_PRELOAD cannot override it, as .NET binds directly to libc.
+    /// Returns C code that installs a seccomp filter, which makes the given system call fail with the given errno. Overriding the libc
+    /// function through LD_PRELOAD would not work, because .NET binds directly to libc.
     /// </summary>
     private static string Failing(string call, string error) => $$"""
         #include <errno.h>

@@ -9,7 +9,8 @@ using Quorate.Tests.Hosts.Tcp;
 namespace Quorate.Tests.EndToEnd.Commands;
 
 /// <summary>
-/// The commands quorate status, members, leader and top, on the machine of a member. Reconfig is disabled, and there is no super user.
+/// Tests the operator commands, such as <c>quorate status</c>, <c>members</c>, <c>leader</c> and <c>top</c>, run locally on a member's
+/// machine. They must work even though reconfig is disabled and no super user is configured.
 /// </summary>
 [Slow]
 public sealed class OperatorCommandTests
@@ -49,7 +50,7 @@ public sealed class OperatorCommandTests
         await IsHealthy(trio, trio.Members[0]);
         await writer.Continues(trio);
 
-        await trio.Members[0].Kill();      // now the new disk is needed for a majority
+        await trio.Members[0].Kill();      // With member 1 down, writes can only commit if the replaced member counts toward the majority.
         await writer.Continues(trio);
         await stop.CancelAsync();
         await writing;
@@ -76,7 +77,8 @@ public sealed class OperatorCommandTests
         await trio.Until(async () => (await List(trio.Members[1])).Length == 2, "member 2 knows of the removal", cancel);
         Assert.Equal(0, (await Run(trio.Members[1], "members", "add", $"server.3={third};{trio.Members[2].Port}")).Code);
         await IsHealthy(trio, trio.Members[2]);
-        Assert.Equal(1, (await Run(trio.Members[0], "members", "replace", "3")).Code);     // it still has its data
+        // Replacing member 3 is rejected, because it has not lost its data.
+        Assert.Equal(1, (await Run(trio.Members[0], "members", "replace", "3")).Code);
     }
 
     [Fact(Timeout = 640_000)]
@@ -139,7 +141,8 @@ public sealed class OperatorCommandTests
         await stop.CancelAsync();
         await writing;
 
-        // A sample covers one second, and a single flush can take longer.
+        // Runs quorate top until its output shows the writer's znode. Top samples only one second, and a single slow flush can take longer,
+        // so a sample may contain no write.
         async Task<string> TopWithWriter(params string[] options)
         {
             for (var samples = 1; ; samples++)
@@ -376,7 +379,8 @@ public sealed class OperatorCommandTests
     public async Task Status_during_a_failover_does_not_list_the_new_leader_as_a_follower()
     {
         var cancel = TestContext.Current.CancellationToken;
-        await using var trio = Trio.OfQuorate(("quorate.electionTimeout", "1000"));   // the command must start before the election
+        // A long election timeout lets the status commands start before the new leader is elected.
+        await using var trio = Trio.OfQuorate(("quorate.electionTimeout", "1000"));
         await trio.Start(cancel);
         var leader = await trio.Leader(cancel);
         leader.Signal(Signals.Stop);
@@ -413,7 +417,7 @@ public sealed class OperatorCommandTests
         await trio.Start(cancel);
         links!.MakeLossy(0, 1);
         while (!(await Run(trio.Members[2], "status")).Output.Contains(Note))
-            await Task.Delay(TimeSpan.FromSeconds(2), cancel);   // each poll starts a process
+            await Task.Delay(TimeSpan.FromSeconds(2), cancel);   // Poll slowly, because each poll starts a new process.
     }
 
     [Fact(Timeout = 640_000)]
@@ -433,7 +437,10 @@ public sealed class OperatorCommandTests
         return (code, output);
     }
 
-    /// <summary>Waits until quorate status reports no problem. A member can serve before all its links are up.</summary>
+    /// <summary>
+    /// Waits until <c>quorate status</c> reports no problem. Waiting until the member serves clients is not enough, because it may do so
+    /// before it is connected to all of its peers.
+    /// </summary>
     private static Task IsHealthy(Trio trio, ServerProcess member) =>
         trio.Until(async () => (await Run(member, "status")).Code == 0, "status reports no problem", Cancel);
 
@@ -441,7 +448,7 @@ public sealed class OperatorCommandTests
         [.. (await Run(member, "members", "list", "--json")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static line => JsonDocument.Parse(line).RootElement)];
 
-    /// <summary>Writes without a pause in one session.</summary>
+    /// <summary>A background client that keeps writing to one znode through the given member, in a single session.</summary>
     private sealed class ConstantWriter(ServerProcess member)
     {
         public const string Path = "/written";
@@ -464,7 +471,7 @@ public sealed class OperatorCommandTests
             }
         }
 
-        /// <summary>Waits for further writes.</summary>
+        /// <summary>Waits until more than ten further writes are acknowledged, and fails the test if any write has failed.</summary>
         public async Task Continues(Trio trio)
         {
             var before = Volatile.Read(ref _acknowledged);

@@ -1,6 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The commands that a newcomer tries first. Unlike most tests with processes, these are part of the short run.</summary>
+/// <summary>
+/// Tests the commands that a new user tries first. Unlike most tests that start processes, these are not marked <c>[Slow]</c>, so they are
+/// part of the quick test run.
+/// </summary>
 public sealed class QuickStartTests : IAsyncLifetime
 {
     private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
@@ -42,7 +45,7 @@ public sealed class QuickStartTests : IAsyncLifetime
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Wine has no Unix sockets");
         var (code, output, errors) = await QuorateProcess.Run(Cancel, "status", _server.Data);
 
-        // 1 reports a problem, which can be one of this machine, such as a disk that is nearly full.
+        // Exit code 1 means that status found a problem. Accept it, because the test machine may have one, such as a nearly full disk.
         Assert.True(code is 0 or 1, errors);
         Assert.Contains("standalone", output, StringComparison.Ordinal);
     }

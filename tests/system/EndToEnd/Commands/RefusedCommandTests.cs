@@ -1,10 +1,12 @@
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>A command on znodes that is refused changes nothing, and one that stops halfway says what it has changed.</summary>
+/// <summary>
+/// Tests that a rejected znode command changes nothing, and that a command that fails partway reports what it has already changed.
+/// </summary>
 [Slow]
 public sealed class RefusedCommandTests : IAsyncLifetime
 {
-    /// <summary>More znodes than quorate delete puts into one transaction.</summary>
+    /// <summary>A znode count large enough that <c>quorate delete -r</c> needs more than one transaction.</summary>
     private const int Many = 600;
 
     private readonly QuorateProcess _server = new(new Dictionary<string, string>(ServerSettings.LongSessions)
@@ -79,7 +81,8 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Long paths leave few operations in the first transaction, so only the second exceeds the server's operation limit.
+    /// The delete is made to fail partway. Its first transaction holds long paths, so few operations fit and it succeeds. The second holds
+    /// many short paths and exceeds <c>quorate.maxMultiOperations</c>.
     /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task A_delete_that_stops_halfway_says_how_many_znodes_it_has_deleted()

@@ -3,7 +3,10 @@ using System.Net.Sockets;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>quorate register lists a program while it serves. The test listens in the program's place.</summary>
+/// <summary>
+/// Tests that <c>quorate register</c> keeps a program in the service registry while the program is serving. The programs are only shell
+/// scripts, so the test itself listens on the service port.
+/// </summary>
 [Slow]
 public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAsyncLifetime
 {
@@ -80,7 +83,8 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
             {
                 await _client.CreateAsync($"/services/{_service}", default, acl: AclRule.Creator, cancellationToken: Cancel);
             }
-            catch (NoNodeException)   // another test may have made it as a container, which the servers remove at any time
+            // Create /services and retry. It can vanish at any time, because another test may have created it as a container znode.
+            catch (NoNodeException)
             {
                 await _client.CreateAsync("/services", default, cancellationToken: Cancel);
             }
@@ -91,14 +95,17 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         await Listed("endpoint");
         await Until(() => command.Output.Contains("started", StringComparison.Ordinal));
         command.Signal(Signals.Kill);
-        await command.Exit(TestContext.Current.CancellationToken);   // also waits for guard and program to close the output
+        // This also waits until the guard process and the program have closed the output pipe, so the output is complete.
+        await command.Exit(TestContext.Current.CancellationToken);
         Assert.Contains("stopping", command.Output, StringComparison.Ordinal);
         await _client.SyncAsync(Cancel);
         Assert.Null(await Entry());
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("kill -STOP $!; kill -TERM -- -$!; listed; listed; kill -CONT $!")]   // a signal that reaches the program wins the race
+    // In the first case quorate is suspended, so if the group's SIGTERM reached the program directly, it would arrive before
+    // deregistration.
+    [InlineData("kill -STOP $!; kill -TERM -- -$!; listed; listed; kill -CONT $!")]
     [InlineData("kill -KILL -- -$!")]
     [InlineData("kill -KILL $!")]
     public async Task An_instance_is_deregistered_before_SIGTERM_even_if_quorate_is_killed_or_its_group_is_signalled(string stop)
@@ -113,7 +120,10 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         Assert.Contains("listed 0", output, StringComparison.Ordinal);
     }
 
-    /// <summary>Shell scripts start background commands with SIGINT ignored, but Node.js handles it anyway.</summary>
+    /// <summary>
+    /// A shell script starts background commands with SIGINT ignored. Some programs, such as Node.js, install a handler anyway, so quorate
+    /// must still forward the signal.
+    /// </summary>
     [Fact]
     public async Task A_group_signal_reaches_the_program_even_if_the_caller_ignores_it() => Assert.Equal("7", await shell.Run($$"""
         set -m; env --ignore-signal=INT $QUORATE register {{_service}} http://127.0.0.1:{{_port}} -- \
@@ -166,7 +176,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
             await Task.Delay(20, Cancel);
     }
 
-    /// <summary>Returns the data of the instance; null if it is not listed.</summary>
+    /// <summary>Returns the JSON in the instance's registry znode, or null if the instance is not registered.</summary>
     private async Task<string?> Entry()
     {
         try

@@ -4,7 +4,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>Takes over a running ZooKeeper cluster, and then rolls back to ZooKeeper.</summary>
+/// <summary>Tests migrating a running ZooKeeper cluster to Quorate (a takeover), and then rolling back to ZooKeeper.</summary>
 [Slow]
 public class RoundTripTests
 {
@@ -33,7 +33,8 @@ public class RoundTripTests
         Assert.Contains("renumber that member", rejected.Output, StringComparison.Ordinal);
         Renumber(trio, from: 0, to: 4);
 
-        // The first falls behind, the second has the newest history, and the ZooKeeper of the third is not stopped.
+        // Roles in the takeover: "first" is killed early, so its log falls behind; "second" has the most up-to-date log; and "third" keeps
+        // running ZooKeeper.
         var first = await trio.Leader(Cancel);
         var (second, third) = (trio.Others(first)[0], trio.Others(first)[1]);
         using var old = new RawSession(second.Port, 120_000);
@@ -50,7 +51,8 @@ public class RoundTripTests
         await Prints(trio, behind, "Following");
         await Prints(trio, newest, "Following");
 
-        // Killing ZooKeeper does not trigger a takeover, and a minority that has taken over does not serve clients.
+        // Killing ZooKeeper must not make Quorate take over by itself. Even after --take-over, Quorate must not serve clients until it has
+        // replaced ZooKeeper on a majority of the members.
         await first.Kill();
         await trio.Leader(Cancel, second, third);
         await trio.Serves(second, Cancel);
@@ -96,12 +98,15 @@ public class RoundTripTests
         using (var reader = new RawSession(second.Port, 120_000))
             Assert.All(written, path => Assert.Single(reader.Tree(path)));
 
-        // Quorate's folder now lacks writes.
+        // Quorate's data lacks the writes that ZooKeeper accepted after the rollback, so Quorate must refuse to start on it.
         await first.Kill();
         Assert.Contains("ZooKeeper ran on", (await QuorateProcess.Run(Cancel, "serve", first.Config)).Errors, StringComparison.Ordinal);
     }
 
-    /// <summary>Changes the id of the first member in the files, as the guide says for server.0.</summary>
+    /// <summary>
+    /// Changes the first member's server id in its myid file and in every zoo.cfg. The migration guide prescribes this for a cluster with a
+    /// <c>server.0</c>, which the import rejects.
+    /// </summary>
     private static void Renumber(Trio trio, int from, int to)
     {
         foreach (var config in trio.Members.SelectMany(static member => Directory.GetFiles(member.Folder, "zoo.cfg*")))
@@ -109,7 +114,9 @@ public class RoundTripTests
         File.WriteAllText(Path.Combine(trio.Members[0].Data, "myid"), $"{to}");
     }
 
-    /// <summary>Continues a session at a member, and creates a znode.</summary>
+    /// <summary>
+    /// Reconnects the given session to the given member, asserts that the session is still valid, and creates a znode with it.
+    /// </summary>
     private static string Resume(ServerProcess member, RawSession session, string path)
     {
         using var resumed = new RawSession(member.Port, 120_000, session.Id, session.Password);

@@ -1,6 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>A command that is stopped dies of the signal. systemd counts that as a clean stop, and exit code 143 as a failure.</summary>
+/// <summary>
+/// Tests that a command that is stopped by a signal dies of that signal instead of exiting with 128 + the signal number. systemd treats
+/// death by SIGTERM as a clean stop, but exit code 143 as a failure.
+/// </summary>
 [Slow]
 public sealed class StopTests(JobShell shell) : IClassFixture<JobShell>
 {

@@ -6,7 +6,7 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.EndToEnd.Commands;
 
-/// <summary>The commands of hosts/docs/operating/undo.md, as they are written there.</summary>
+/// <summary>Tests the guide hosts/docs/operating/undo.md by extracting its shell commands and running them.</summary>
 [Slow]
 public sealed class UndoGuideTests : IAsyncDisposable
 {

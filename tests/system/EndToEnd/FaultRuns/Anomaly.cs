@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>A broken rule, with the shortest history that shows it.</summary>
+/// <summary>A consistency violation found by a checker: the rule that was violated, and the few observations that demonstrate it.</summary>
 internal sealed record Anomaly(string Rule, params IReadOnlyList<Observation> History)
 {
     /// <summary>Runs all checkers on a history.</summary>

@@ -3,7 +3,10 @@ using static Quorate.Tests.EndToEnd.FaultRuns.AccessKind;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>Each rule of the checkers accepts a correct history, and rejects the same history with a wrong last observation.</summary>
+/// <summary>
+/// Tests the history checkers themselves. For each rule, they must accept a correct history, and report a violation once its last
+/// observation is replaced by a wrong one.
+/// </summary>
 public sealed class AnomalyTests
 {
     private static readonly Access Created = Register(0, 1, Written, 10, 0, Access.Absent), Changed = Register(2, 5, Written, 11, 1);
@@ -41,7 +44,10 @@ public sealed class AnomalyTests
         Check(rule, [Created, Changed], read, read with { Value = 99 }, Changed);
     }
 
-    /// <summary>Otherwise minimizing a failing history could produce an excerpt that contains no real violation.</summary>
+    /// <summary>
+    /// A failing history is minimized by removing operations and checking the rest in excerpt mode. If that mode rejected a subset of a
+    /// correct history, the minimized report might not contain a real violation.
+    /// </summary>
     [Fact]
     public void Each_part_of_a_linearizable_history_is_a_valid_excerpt() =>
         Gen.Select(Gen.Enum<AccessKind>(), Gen.Int[0, 4], Gen.Int[0, 4], Gen.Bool).Array[0, 30].Sample(steps =>
@@ -110,7 +116,11 @@ public sealed class AnomalyTests
         Check(rule, [first, At(2, 3, first)], read, read with { Events = wrong }, first);
     }
 
-    /// <summary>Checks the correct and the wrong history. The anomaly must list exactly the witnesses and the wrong observation.</summary>
+    /// <summary>
+    /// Asserts that the history is accepted when it ends with <paramref name="right"/>, and violates the given rule when it ends with
+    /// <paramref name="wrong"/>. The report must list only the wrong observation and the earlier ones that it contradicts
+    /// (<paramref name="witnesses"/>).
+    /// </summary>
     private static void Check(string rule, Observation[] history, Observation right, Observation wrong, params Observation[] witnesses)
     {
         Assert.Empty(Anomaly.FindAll([.. history, right]));

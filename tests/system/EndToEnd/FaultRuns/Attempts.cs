@@ -10,7 +10,10 @@ internal static class Attempts
 
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Runs work for a limited time. Returns null, or the error if it is of a kind that faults cause.</summary>
+    /// <summary>
+    /// Runs <paramref name="work"/> once, with a timeout. Returns null on success, or the exception if an injected fault could have caused
+    /// it. Other exceptions propagate.
+    /// </summary>
     public static async Task<Exception?> Try(Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -26,7 +29,7 @@ internal static class Attempts
         }
     }
 
-    /// <summary>Repeats work until it succeeds.</summary>
+    /// <summary>Retries <paramref name="work"/> until it succeeds, and fails the test after <c>TestTimeout</c>.</summary>
     public static async Task Until(string what, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         for (var waited = Stopwatch.StartNew(); await Try(work, cancel) is { } problem; await Task.Delay(200, cancel))
@@ -41,7 +44,7 @@ internal static class Attempts
             throw new IOException(otherwise);
     }
 
-    /// <summary>Returns a reply, or ends the attempt if it is an error.</summary>
+    /// <summary>Awaits the server's reply. If it carries an error code, fails the current attempt with a retryable error.</summary>
     public static async Task<RawReply> Ok(this Task<RawReply> call)
     {
         var reply = await call;

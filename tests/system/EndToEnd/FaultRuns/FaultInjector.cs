@@ -2,7 +2,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The source of faults. After each fault, the ensemble must recover before the next fault begins.</summary>
+/// <summary>Injects random faults into the cluster. After each round of faults, it waits for the cluster to recover.</summary>
 internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions options, RecordedHistory history, CancellationToken cancel)
 {
     private const int DiskFailed = 2;
@@ -12,7 +12,9 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
     /// <summary>The number of faults so far.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Injects faults in random order until the time is over, and each kind at least once.</summary>
+    /// <summary>
+    /// Injects faults in random order until the configured duration has elapsed and every kind has been injected at least once.
+    /// </summary>
     public async Task Run()
     {
         FaultKind[] kinds = [.. options.Faults ?? Enum.GetValues<FaultKind>().Where(IsPossible)];
@@ -27,7 +29,8 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
             await Task.Delay(_random.Next(200, 1000), cancel);
             var leader = await ensemble.Leader(cancel);
             var (kind, second) = (kinds[round % kinds.Length], kinds[_random.Next(kinds.Length)]);
-            // These kinds touch neither processes nor disks, so they can accompany any other kind.
+            // Network and overload faults touch neither processes nor disks, so they can safely run concurrently with any other kind of
+            // fault.
             var overlaps = second != kind && second is FaultKind.CutLinks or FaultKind.SlowLinks or FaultKind.Overload;
             await Task.WhenAll(Inject(kind, leader), overlaps ? Inject(second, leader) : Task.CompletedTask);
             await ensemble.Recover(cancel);
@@ -45,7 +48,7 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
     private async Task Inject(FaultKind kind, FaultyMember? leader)
     {
         var victims = ChooseVictims(kind, leader);
-        // Most faults outlast an election. Some also outlast sessions.
+        // Most faults last long enough for a leader election. Some also last long enough for sessions to expire.
         var duration = TimeSpan.FromMilliseconds(_random.Next(4) == 0 ? _random.Next(4000, 8000) : _random.Next(300, 3000));
         Count++;
         history.Note($"{kind}: members {string.Join(' ', victims.Select(member => member == leader ? $"{member.Id}*" : $"{member.Id}"))}");
@@ -70,7 +73,9 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
         history.Note($"{kind} ends");
     }
 
-    /// <summary>Chooses a minority in most cases. In at least half of the cases, the leader is among the victims.</summary>
+    /// <summary>
+    /// Chooses the members that a fault will hit, usually a minority. The leader is among them at least half of the time.
+    /// </summary>
     private FaultyMember[] ChooseVictims(FaultKind kind, FaultyMember? leader)
     {
         var members = ensemble.Members.ToArray();
@@ -102,7 +107,7 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
 
     private async Task CutLinks(FaultyMember[] victims, TimeSpan duration)
     {
-        // In a partial partition, a member still reaches both sides.
+        // One time in three, leave one member connected to both sides, which makes the partition partial.
         var others = ensemble.Members.Except(victims).Skip(_random.Next(3) == 0 ? 1 : 0);
         var links = Between(victims, others);
         links.ForEach(link => ensemble.Links!.Cut(link.From, link.To));
@@ -126,7 +131,8 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
     private async Task FillDisk(FaultyMember member)
     {
         await member.Disk!.Fill();
-        await Flood(member, writes: 90, bytes: 100_000);   // more than the segments that the member has allocated
+        // Write more than fits in the preallocated journal segments, so that the member needs new disk space.
+        await Flood(member, writes: 90, bytes: 100_000);
         await Task.Delay(500, cancel);
         await End(member, hasDiskErrors: true);
         member.Disk.Empty();
@@ -155,14 +161,14 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
     }
 
     /// <summary>
-    /// Loses the page cache and the writes on their way to the device. The device stalls first. Otherwise a server that replies just before
-    /// its flush would almost never lose a write.
+    /// Simulates a power loss, which discards the page cache and all in-flight writes. The disk is stalled first, so that unflushed writes
+    /// accumulate. Otherwise a buggy server that replies just before it flushes would almost never be caught.
     /// </summary>
     private async Task LosePower(FaultyMember member, TimeSpan stall)
     {
         member.Disk!.Hang();
         await Task.Delay(stall, cancel);
-        var ending = End(member);   // a killed process ends only when the device has answered
+        var ending = End(member);   // Do not await this yet: a killed process cannot exit while it has I/O pending on the stalled disk.
         member.Disk.FailWrites();
         member.Disk.EndHang();
         await ending;
@@ -198,7 +204,7 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
         var config = await client.GetConfigAsync(token);
         if (config.Servers.Any(server => server.Id == member.Id) == joins)
             return;
-        // The version keeps an attempt without a reply from taking effect after a later change.
+        // Make the reconfig conditional on the config version, so that a timed-out attempt cannot take effect after a later reconfig.
         EnsembleChange change = joins ? new() { Joining = [new(member.Id, member.Address)] } : new() { Leaving = [member.Id] };
         await client.ReconfigAsync(change with { Version = config.Version }, token);
     }, cancel);
@@ -210,7 +216,8 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
         await client.Create("/flood", [], 0, token);
         var write = new JuteBytes().Text("/flood").Buffer(new byte[bytes]).Int(-1);
         var sending = Repeat(() => client.Post((int)OpCode.SetData, write, token));
-        // The replies are awaited first: when the member ends, a send can stay blocked until this side closes the connection.
+        // Await the replies before the sends. If the member exits, reading fails, but a send can stay blocked until the client closes the
+        // connection.
         await Repeat(() => client.Reply(token));
         await sending;
         await client.Close(token);

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The faults of a run. README.md in this folder describes them.</summary>
+/// <summary>The kinds of fault that a fault-injection run can inject. README.md in this directory describes them.</summary>
 internal enum FaultKind
 {
     Kill,

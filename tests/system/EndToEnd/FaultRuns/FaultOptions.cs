@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The options of a run. README.md in this folder describes them.</summary>
+/// <summary>The options of a fault-injection run. README.md in this directory describes them.</summary>
 internal sealed record FaultOptions
 {
     public int Members { get; init; } = 3;
@@ -12,22 +12,25 @@ internal sealed record FaultOptions
     /// <summary>The server executable, "zookeeper", or null for this repository's build.</summary>
     public string? Server { get; init; }
 
-    /// <summary>The faults, or null for those that this machine permits.</summary>
+    /// <summary>The kinds of fault to inject, or null for every kind that is possible on this machine.</summary>
     public IReadOnlyList<FaultKind>? Faults { get; init; }
 
     public int Seed { get; init; } = Random.Shared.Next();
 
     public IReadOnlyList<(string Key, string Value)> Settings { get; init; } = [];
 
-    /// <summary>Whether a sync precedes the reads that count as linearizable.</summary>
+    /// <summary>Whether clients call sync before each read that is checked for linearizability.</summary>
     public bool Syncs { get; init; } = true;
 
-    /// <summary>The folder for the history and the logs of the members.</summary>
+    /// <summary>The output directory for the recorded client history and the members' log files.</summary>
     public string Output { get; init; } = Path.Combine(Path.GetTempPath(), $"quorate-faults-{Guid.NewGuid():N}");
 
     public bool IsZooKeeper => Server == "zookeeper";
 
-    /// <summary>Reads the arguments of the command. Unless they name faults, all faults are required.</summary>
+    /// <summary>
+    /// Parses the command line of the <c>run</c> script. Without <c>--faults</c>, every kind of fault is selected, so the run fails if this
+    /// machine cannot inject one of them.
+    /// </summary>
     /// <param name="arguments">Pairs of option and value.</param>
     /// <param name="folder">The base of relative paths.</param>
     public static FaultOptions Parse(string[] arguments, string folder) =>

@@ -2,10 +2,16 @@ using Xunit.Sdk;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>A run: clients use an ensemble under faults, and then the checkers judge their history.</summary>
+/// <summary>
+/// A fault-injection run: clients use a cluster while faults are injected, and their recorded history is then checked for consistency
+/// violations.
+/// </summary>
 internal static class FaultRun
 {
-    /// <summary>Runs the test. Returns the findings: why the run ended early, and the shortest history for each broken rule.</summary>
+    /// <summary>
+    /// Performs the run and returns its failures: the error that aborted it, if any, and the shortest example of each violated rule. An
+    /// empty list means that the run passed.
+    /// </summary>
     public static async Task<List<string>> Run(FaultOptions options, Action<string> print, CancellationToken cancel)
     {
         if (options.IsZooKeeper)
@@ -47,7 +53,7 @@ internal static class FaultRun
         }
         catch (Exception failure) when (failure is XunitException or TimeoutException)
         {
-            // The history up to here may show the cause, so it is still checked.
+            // Return the failure instead of throwing it, so that the history recorded so far is still checked. It may reveal the cause.
             return (injector.Count, failure.Message);
         }
         finally

@@ -1,19 +1,22 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>Real processes under faults. No rule depends on the speed of the machine.</summary>
+/// <summary>Fault-injection tests with real server processes. The guarantees that they check hold however slow the machine is.</summary>
 [Slow]
 public sealed class FaultTests
 {
     [Fact(Timeout = 900_000)]
     public async Task Three_members_keep_their_guarantees_under_each_kind_of_fault()
     {
-        // Each kind of fault happens at least once, which takes about a minute.
+        // Even with a duration of zero, each kind of fault is injected once, which takes about a minute.
         var options = new FaultOptions { Duration = TimeSpan.Zero, Seed = TestSeed.Value };
         await AssertClean(options, TestContext.Current.CancellationToken);
         Directory.Delete(options.Output, recursive: true);
     }
 
-    /// <summary>The entry point for the <c>run</c> script, which passes its working directory and arguments, one per line.</summary>
+    /// <summary>
+    /// The entry point for the <c>run</c> script in this directory. The script passes its working directory and its arguments in
+    /// FAULT_ARGUMENTS, one per line.
+    /// </summary>
     [Fact(Explicit = true)]
     public Task Command()
     {

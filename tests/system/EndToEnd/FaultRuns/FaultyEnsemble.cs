@@ -2,15 +2,21 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>An ensemble of processes. Where the machine permits it, each member has its own network namespace and block device.</summary>
+/// <summary>
+/// A cluster of real server processes for fault injection. If the machine allows it, each member gets its own network namespace and block
+/// device, so that its links and its disk can be made to fail.
+/// </summary>
 internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory history) : IAsyncDisposable
 {
     public const int LongSession = 30_000;
 
-    /// <summary>Small limits, so that snapshots, new segments and throttling happen within a minute.</summary>
+    /// <summary>
+    /// Server settings with low limits, so that even a one-minute run triggers snapshots, new log segments and request throttling.
+    /// </summary>
     private readonly Dictionary<string, string> _settings = new(ServerSettings.LongSessions)
     {
-        // ZooKeeper counts preallocated space as log. With 4096, it would begin a snapshot after each write.
+        // ZooKeeper counts preallocated space toward snapSizeLimitInKb, so preallocating 4096 KB would trigger a snapshot after every
+        // write.
         ["preAllocSize"] = options.IsZooKeeper ? "1024" : "4096",
         ["snapCount"] = "2000",
         ["snapSizeLimitInKb"] = "4096",
@@ -23,7 +29,7 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
 
     public List<FaultyMember> Members { get; } = [];
 
-    /// <summary>The links, or null if this machine does not permit network namespaces.</summary>
+    /// <summary>The network links between the members, or null if network namespaces cannot be created on this machine.</summary>
     public NamespaceLinks? Links { get; private set; }
 
     public ServerProcess AnyServer => Members[Random.Shared.Next(Members.Count)].Server;
@@ -46,7 +52,7 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
         }
         foreach (var member in Members)
         {
-            // ZooKeeper keeps its old logs and snapshots.
+            // ZooKeeper needs a larger disk, because it does not delete its old logs and snapshots.
             (member.Disk, var refusal) = await FaultyDisk.TryBelow(member.Server, mebibytes: options.IsZooKeeper ? 1024 : 64);
             if (member.Disk is null)
                 history.Note($"no block device for {member}: {refusal}");
@@ -71,14 +77,17 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
             }, cancel);
     }
 
-    /// <summary>Returns a member that says that it leads, or null.</summary>
+    /// <summary>Returns a member that reports itself as the leader, or null if none does.</summary>
     public async Task<FaultyMember?> Leader(CancellationToken cancel)
     {
         var modes = await Task.WhenAll(Members.Select(member => member.Server.Mode(cancel)));
         return Members.Find(member => modes[member.Index] == "leader");
     }
 
-    /// <summary>Opens a session that uses a given member only, or all of them. The timeout is in milliseconds.</summary>
+    /// <summary>
+    /// Opens a session that connects to the member <paramref name="only"/>, or to any member if that is null. The session timeout is in
+    /// milliseconds.
+    /// </summary>
     public ValueTask<QuorateSession> Connect(FaultyMember? only, int timeout, CancellationToken cancel) => QuorateSession.ConnectAsync(
         new QuorateOptions
         {

@@ -10,23 +10,26 @@ internal sealed class FaultyMember(int index, ServerProcess server, string addre
     private readonly TextWriter _log = TextWriter.Synchronized(new StreamWriter($"{output}/member-{index + 1}.log") { AutoFlush = true });
     private Process? _process;
 
-    /// <summary>The member's zero-based index in the network links.</summary>
+    /// <summary>The zero-based index by which <c>NamespaceLinks</c> identifies this member.</summary>
     public int Index => index;
 
     public int Id => index + 1;
 
     public ServerProcess Server => server;
 
-    /// <summary>The value of the member's server line.</summary>
+    /// <summary>The addresses and ports in this member's <c>server.N</c> line in zoo.cfg.</summary>
     public string Address => address;
 
-    /// <summary>The device, or null if this machine does not permit it.</summary>
+    /// <summary>The member's fault-injecting block device, or null if none can be created on this machine.</summary>
     public FaultyDisk? Disk { get; set; }
 
     /// <summary>The exit code, if the process has exited on its own.</summary>
     public int? ExitCode => _process is { HasExited: true } ? _process.ExitCode : null;
 
-    /// <summary>Starts the process if the test has ended it, or has not started it yet.</summary>
+    /// <summary>
+    /// Starts the server process if it was never started or the test has stopped it. A process that exited on its own is not restarted, so
+    /// that the crash is noticed.
+    /// </summary>
     public void Start()
     {
         if (_process is not null)
@@ -49,7 +52,7 @@ internal sealed class FaultyMember(int index, ServerProcess server, string addre
         return server.Terminate(cancel).WaitAsync(Attempts.TestTimeout, cancel);
     }
 
-    /// <summary>Turns a stopped member into a new server without data.</summary>
+    /// <summary>Wipes a stopped member's data and restores its original config, so that it next starts as a new server.</summary>
     public async Task Reset()
     {
         foreach (var folder in Directory.GetDirectories(server.Data))
@@ -57,9 +60,9 @@ internal sealed class FaultyMember(int index, ServerProcess server, string addre
         foreach (var file in Directory.GetFiles(server.Data))
             File.Delete(file);
         await File.WriteAllTextAsync(Path.Combine(server.Data, "myid"), $"{Id}");
-        await File.WriteAllTextAsync(server.Config, _config);   // ZooKeeper rewrites it
+        await File.WriteAllTextAsync(server.Config, _config);   // restore zoo.cfg, because ZooKeeper rewrites it
         if (Disk is not null)
-            await Disk.Reboot();   // flushes myid, which must survive a loss of power
+            await Disk.Reboot();   // Rebooting the disk flushes the new myid file, so that a later simulated power loss cannot erase it.
     }
 
     public override string ToString() => $"member {Id}";

@@ -1,9 +1,12 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The checker of locks and elections. Both grant leases, so the same rules hold for them.</summary>
+/// <summary>
+/// Checks that the holders of a lock or leadership never overlap, that their fencing tokens increase, and that their writes are neither
+/// lost nor applied out of token order.
+/// </summary>
 internal static class LeaseChecker
 {
-    /// <param name="history">The observations in the order of their calls.</param>
+    /// <param name="history">The recorded client operations, sorted by start time.</param>
     public static IEnumerable<Anomaly> Check(IReadOnlyList<Observation> history)
     {
         foreach (var tenures in history.OfType<Tenure>().GroupBy(tenure => tenure.Path))

@@ -22,12 +22,16 @@ internal sealed class LeaseWorkload(RecordedHistory history)
 
     private static string Result(string path) => $"{path}-result";
 
-    /// <summary>Holds a lease until some writes succeed, so that a partitioned holder keeps it until it expires.</summary>
+    /// <summary>
+    /// Holds the lease until the given number of writes has succeeded, and records how long it was valid. A partitioned holder cannot
+    /// write, so it keeps the lease until it expires.
+    /// </summary>
     private async Task Hold(string name, string path, Lease lease, int writes, CancellationToken cancel)
     {
         var (since, until) = (history.Now, (TimeSpan?)null);
         var writing = Write(name, path, lease, writes, cancel);
-        // The time is taken before the check, so a pause of this process cannot lengthen the tenure.
+        // Read the clock before checking MayAct. In the opposite order, a pause between the two would record the lease as held after it had
+        // expired.
         for (var now = since; lease.MayAct && !writing.IsCompleted; now = history.Now)
         {
             until = now;

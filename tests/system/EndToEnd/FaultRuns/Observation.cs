@@ -1,14 +1,14 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>A line of the history: what a client asked and saw.</summary>
+/// <summary>One entry in the recorded history: a client's operation, its result, and when it started and ended.</summary>
 internal abstract record Observation
 {
     public string Client { get; init; } = "";
 
-    /// <summary>A time before the request was sent, since the start of the run.</summary>
+    /// <summary>When the operation started, relative to the start of the run. It is measured before the request is sent.</summary>
     public TimeSpan Call { get; init; }
 
-    /// <summary>A time after the reply had arrived, or at which the client gave up.</summary>
+    /// <summary>When the operation ended. It is measured after the reply has arrived or the client has given up.</summary>
     public TimeSpan Return { get; init; }
 
     protected abstract string Text { get; }
@@ -34,12 +34,12 @@ internal enum AccessKind
     Unknown,
 }
 
-/// <summary>An operation on a register: a znode with a number.</summary>
+/// <summary>A recorded read or write of a register, which is a znode that stores one integer.</summary>
 /// <param name="Path">The znode.</param>
 /// <param name="Kind">The operation and its outcome.</param>
 /// <param name="Value">The number that was read or written. Each write has its own positive number.</param>
 /// <param name="Version">The version in the reply.</param>
-/// <param name="Expected">The version that a write demands: <see cref="Absent"/> for a create, null for any.</param>
+/// <param name="Expected">The expected version of a conditional write: <see cref="Absent"/> for a create, or null if unconditional.</param>
 internal sealed record Access(string Path, AccessKind Kind, int Value, int Version = 0, int? Expected = null) : Observation
 {
     /// <summary>The version of a znode that does not exist.</summary>
@@ -62,21 +62,26 @@ internal sealed record Access(string Path, AccessKind Kind, int Value, int Versi
         $"write {Value} to {Path}" + Expected switch { null => "", Absent => " if absent", _ => $" if version {Expected}" };
 }
 
-/// <summary>A lock or leadership. Its lease was valid during the whole time from the call to the return.</summary>
+/// <summary>
+/// A period during which a client held a lock or leadership. The lease was valid throughout, from <c>Call</c> to <c>Return</c>.
+/// </summary>
 internal sealed record Tenure(string Path, long Token) : Observation
 {
     protected override string Text => $"hold {Path} with token {Token:x}";
 }
 
-/// <summary>An acknowledged write, guarded by a lease, to a znode that all holders of that lock or election write.</summary>
+/// <summary>
+/// An acknowledged write that was conditional on the client still holding its lease. All holders of a lock or leadership write to the same
+/// znode, so its version shows the order of their writes.
+/// </summary>
 internal sealed record GuardedWrite(string Path, long Token, int Version) : Observation
 {
     protected override string Text => $"write as holder of {Path} with token {Token:x}: version {Version}";
 }
 
-/// <summary>The acknowledged creation of an ephemeral znode, and what became of its session.</summary>
+/// <summary>The acknowledged creation of an ephemeral znode, with the known bounds on the lifetime of its session.</summary>
 /// <param name="Name">The name of the znode, which is used only once.</param>
-/// <param name="AliveUntil">The time before which the session must not end.</param>
+/// <param name="AliveUntil">The earliest time at which the session may have expired or been closed.</param>
 /// <param name="ClosedAt">When the close of the session was acknowledged, if it was.</param>
 internal sealed record Ephemeral(string Name, TimeSpan AliveUntil, TimeSpan? ClosedAt = null) : Observation
 {
@@ -90,14 +95,17 @@ internal sealed record Listing(IReadOnlyList<string> Names) : Observation
     protected override string Text => $"list ephemerals: [{string.Join(' ', Names)}]";
 }
 
-/// <summary>A read of a watched znode, with the number of events that had arrived before its reply. A session has a single watch.</summary>
+/// <summary>
+/// A recorded read of a watched znode, with the number of watch events received before the read's reply. Each session sets only one watch,
+/// so the session id also identifies the watch.
+/// </summary>
 internal sealed record WatchedRead(long Session, bool IsPersistent, int Version, int Events) : Observation
 {
     protected override string Text =>
         $"read under a {(IsPersistent ? "persistent" : "one-time")} watch: version {Version} after {Events} events (session {Session:x})";
 }
 
-/// <summary>A step of the test itself, such as a fault.</summary>
+/// <summary>A history entry that records an action of the test harness, such as injecting a fault.</summary>
 internal sealed record Note(string What) : Observation
 {
     protected override string Text => What;

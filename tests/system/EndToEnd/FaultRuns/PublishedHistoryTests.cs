@@ -67,7 +67,9 @@ public sealed class PublishedHistoryTests
         return files;
     }
 
-    /// <summary>An operation. Its type is "ok", "fail", or "invoke" if the outcome is unknown.</summary>
+    /// <summary>
+    /// An operation from a published history. <c>Type</c> is its outcome, "ok" or "fail", and stays "invoke" if the outcome is unknown.
+    /// </summary>
     private sealed record Command(string Type, string Verb, string Key, string Expected, string Value);
 
     /// <summary>A string register with read, write, append and compare-and-set.</summary>

@@ -3,8 +3,11 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The observations of all clients. The clients run in this process, so they share a monotonic clock.</summary>
-/// <param name="print">Receives the notes as they are made.</param>
+/// <summary>
+/// Records the operations of all clients. The clients run in this process and share one monotonic clock, so their timestamps are
+/// comparable.
+/// </summary>
+/// <param name="print">Prints each progress message that is passed to <c>Note</c>.</param>
 internal sealed class RecordedHistory(Action<string> print)
 {
     private readonly long _start = Stopwatch.GetTimestamp();

@@ -2,7 +2,9 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The checker of linearizability. Registers are independent of each other, so each has its own search.</summary>
+/// <summary>
+/// Checks that the reads and writes of each register are linearizable. Registers are independent, so each is checked separately.
+/// </summary>
 internal static class RegisterChecker
 {
     private const int StepsMax = 20_000_000;
@@ -28,14 +30,18 @@ internal static class RegisterChecker
         return new LinearizationSearch<RegisterModel, Access>([.. candidates], StepsMax).Run(new(isExcerpt));
     }
 
-    /// <summary>Reduces a history. Simply leaving out writes would not do: every correct read looks wrong without its write.</summary>
+    /// <summary>
+    /// Shrinks a non-linearizable history to a few operations that still show the violation. Candidates are checked in excerpt mode, which
+    /// allows for missing writes. Otherwise, removing a write would make a correct read of its value look like a violation.
+    /// </summary>
     private static List<Access> Shortest(List<Access> all)
     {
         var answered = all.FindAll(access => access.Kind != AccessKind.Unknown);
         if (IsLinearizable(answered, isExcerpt: true) == false)
             return Minimize(answered, part => IsLinearizable(part, isExcerpt: true) == false);
 
-        // The violation is that no write explains a result. Only the list of all writes up to that result shows this.
+        // Excerpt mode found no violation, so a client saw a result that no recorded write could have produced. To show that, the shrunken
+        // history must keep every write that started before that result.
         return WithWrites(Minimize(answered, part => IsLinearizable(WithWrites(part), isExcerpt: false) == false));
 
         List<Access> WithWrites(List<Access> part)
@@ -46,7 +52,10 @@ internal static class RegisterChecker
         }
     }
 
-    /// <summary>Removes halves, quarters and so on down to single operations, the latest first, as long as the rest fails.</summary>
+    /// <summary>
+    /// Removes chunks of operations as long as <paramref name="fails"/> stays true for the rest: first halves, then quarters, and so on
+    /// down to single operations. Later operations are tried first.
+    /// </summary>
     private static List<Access> Minimize(List<Access> kept, Func<List<Access>, bool> fails)
     {
         for (var length = kept.Count / 2; length > 0; length /= 2)

@@ -4,11 +4,11 @@ namespace Quorate.Tests.EndToEnd.FaultRuns;
 
 /// <summary>The sequential specification of a register.</summary>
 /// <param name="IsExcerpt">
-/// Whether writes may be missing in the history. The model then accepts every part of a linearizable history. So a part that it rejects
-/// proves a violation without the other operations.
+/// Whether the history is only a subset of the recorded operations, so that writes may be missing. In this mode the model accepts every
+/// subset of a linearizable history, so a rejected subset is proof of a violation on its own.
 /// </param>
 /// <param name="Version">The version of the znode. In an excerpt, it is the lowest possible version.</param>
-/// <param name="Value">The value at that version, or null if a missing write has set it.</param>
+/// <param name="Value">The value at that version, or null if it is unknown because its write is not in the excerpt.</param>
 internal sealed record RegisterModel(bool IsExcerpt, int Version = Access.Absent, int? Value = 0) : ISequentialModel<RegisterModel, Access>
 {
     public ulong Fingerprint => (ulong)(uint)Version << 32 | (uint)(Value ?? -1);

@@ -4,8 +4,8 @@ namespace Quorate.Tests.EndToEnd.FaultRuns;
 internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
 {
     /// <summary>
-    /// The clients continue with a new register when they have spent this budget. An operation costs 1. A write without a reply costs much
-    /// more, because it doubles the work of the search.
+    /// Keeps each register's history small enough to check: the clients switch to a new register once they have spent this budget. An
+    /// operation costs 1, but a write with an unknown outcome costs far more, because it doubles the linearizability search.
     /// </summary>
     private const int Budget = 300, UnknownCost = 100;
 
@@ -24,7 +24,7 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
             await Write(name, client, read.Path, read.Version == Access.Absent || Random.Shared.Next(2) == 0 ? read.Version : null, cancel);
     }
 
-    /// <summary>Reads a register. They are numbered from 1.</summary>
+    /// <summary>Reads the register with the given number, counting from 1, and records the read in the history.</summary>
     public async Task<Access> Read(string name, QuorateSession client, int register, AccessKind kind, CancellationToken cancel)
     {
         var call = history.Now;
@@ -45,8 +45,8 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
     }
 
     /// <summary>
-    /// Writes a new value. Errors that promise that nothing was changed are not recorded. If such a write takes effect, the checker finds a
-    /// version that no write explains.
+    /// Writes a unique value and records the outcome. A write that is neither acknowledged, nor rejected for its version, nor of unknown
+    /// outcome must have had no effect, so it is not recorded. If it took effect anyway, the checker reports the unexplained version.
     /// </summary>
     private async Task Write(string name, QuorateSession client, string path, int? expected, CancellationToken cancel)
     {

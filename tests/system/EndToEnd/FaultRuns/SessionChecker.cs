@@ -1,9 +1,14 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>The checker of sessions: what they read, and how long their ephemeral znodes exist.</summary>
+/// <summary>
+/// Checks the session guarantees: a session's reads never go back in time, and an ephemeral znode exists exactly as long as its session.
+/// </summary>
 internal static class SessionChecker
 {
-    /// <param name="history">The observations in the order of their calls. A session has a single request at a time.</param>
+    /// <param name="history">
+    /// The recorded client operations, sorted by start time. Each session has only one request in flight, so this is also the order within
+    /// a session.
+    /// </param>
     public static IEnumerable<Anomaly> Check(IReadOnlyList<Observation> history)
     {
         var results = history.OfType<Access>().Where(access => access.Kind is not (AccessKind.Unknown or AccessKind.Refused)).ToList();

@@ -2,7 +2,10 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>Sessions with an ephemeral znode that are closed or abandoned, and clients that list these znodes.</summary>
+/// <summary>
+/// A workload in which sessions each create an ephemeral znode and are then closed or left to expire, while other clients list those
+/// znodes.
+/// </summary>
 internal sealed class SessionWorkload(FaultyEnsemble ensemble, RecordedHistory history, bool arePongsConfirmed)
 {
     private const string Parent = "/ephemerals";
@@ -10,7 +13,10 @@ internal sealed class SessionWorkload(FaultyEnsemble ensemble, RecordedHistory h
 
     private int _lastName;
 
-    /// <summary>Runs a session with a timeout in milliseconds.</summary>
+    /// <summary>
+    /// Opens a session with the given timeout in milliseconds, creates an ephemeral znode, pings for a while, and then randomly either
+    /// closes the session or leaves it to expire.
+    /// </summary>
     public async Task Own(string name, int timeout, CancellationToken cancel)
     {
         var opened = history.Now;

@@ -1,12 +1,15 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
 /// <summary>
-/// The checker of watches. An event arrives before any reply that shows its change, and after all replies that do not. So the version in a
-/// reply determines the number of events before it.
+/// Checks that watch events are ordered correctly relative to replies. An event must arrive before any reply that reflects its change, and
+/// after every reply that does not. The znode version in a reply therefore determines how many events the client must have received by
+/// then.
 /// </summary>
 internal static class WatchChecker
 {
-    /// <param name="history">The observations in the order of their calls. A watch is set at the first read of its session.</param>
+    /// <param name="history">
+    /// The recorded client operations, sorted by start time. Each session has its watch in place from its first read onward.
+    /// </param>
     public static IEnumerable<Anomaly> Check(IReadOnlyList<Observation> history)
     {
         foreach (var reads in history.OfType<WatchedRead>().GroupBy(read => read.Session))

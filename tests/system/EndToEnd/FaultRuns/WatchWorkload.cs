@@ -2,7 +2,10 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>Clients that watch and read a znode while it changes. They see events and replies in the order of the wire.</summary>
+/// <summary>
+/// A workload in which clients watch and read a znode while it is being modified. They use raw connections, so they observe events and
+/// replies in exactly the order that the server sent them.
+/// </summary>
 internal sealed class WatchWorkload(FaultyEnsemble ensemble, RecordedHistory history)
 {
     private const string Path = "/watched";
@@ -16,7 +19,10 @@ internal sealed class WatchWorkload(FaultyEnsemble ensemble, RecordedHistory his
         await Task.Delay(Random.Shared.Next(600), cancel);
     }
 
-    /// <summary>Runs a session with a single watch. A one-time watch that has not fired may move to another member.</summary>
+    /// <summary>
+    /// Opens a session, sets one watch, and repeatedly reads the watched znode. Until a one-time watch has fired, the session sometimes
+    /// reconnects to a random member and restores the watch there.
+    /// </summary>
     public async Task Watch(string name, bool isPersistent, CancellationToken cancel)
     {
         var client = await RawClient.Connect(ensemble.AnyServer, FaultyEnsemble.LongSession, cancel);
@@ -33,7 +39,9 @@ internal sealed class WatchWorkload(FaultyEnsemble ensemble, RecordedHistory his
                 if (isPersistent || client.Notifications.Count > 0 || Random.Shared.Next(3) > 0)
                     continue;
                 client = await client.MoveTo(ensemble.AnyServer, cancel);
-                await client.Sync(Path, cancel).Ok();   // RawClient does not send its last seen zxid when it reconnects
+                // The new member may be lagging, and RawClient does not send its last seen zxid when it reconnects. Sync to avoid a stale
+                // read.
+                await client.Sync(Path, cancel).Ok();
                 var watches = new JuteBytes().Long(reply.Zxid).Int(1).Text(Path).Int(0).Int(0);
                 await client.Call((int)OpCode.SetWatches, watches, cancel, SetWatchesXid).Ok();
             }

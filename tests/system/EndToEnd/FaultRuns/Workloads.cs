@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.FaultRuns;
 
-/// <summary>All clients of a run.</summary>
+/// <summary>Runs all client workloads of a fault-injection run: registers, locks, elections, sessions and watches.</summary>
 internal sealed class Workloads(FaultyEnsemble ensemble, FaultOptions options, RecordedHistory history)
 {
     /// <summary>The kinds of observations that a run must contain. Without them, a checker would pass without checking anything.</summary>
@@ -26,7 +26,8 @@ internal sealed class Workloads(FaultyEnsemble ensemble, FaultOptions options, R
     public Task Run(CancellationToken stop)
     {
         List<Task> clients = [InSessions("changer", only: null, (_, client, token) => WatchWorkload.Change(client, token), stop)];
-        // A client that is bound to a member stays on its side of a partition. The other clients fail over.
+        // Start one set of clients pinned to each member, so that both sides of a partition have clients, and one set (null) that can fail
+        // over to any member.
         foreach (var only in (FaultyMember?[])[.. ensemble.Members, null])
         {
             var at = only is null ? "any" : $"{only.Id}";
@@ -43,7 +44,9 @@ internal sealed class Workloads(FaultyEnsemble ensemble, FaultOptions options, R
         return Task.WhenAll(clients);
     }
 
-    /// <summary>Waits for a new observation of each kind.</summary>
+    /// <summary>
+    /// Waits until every workload has made progress, that is, until the history has a new observation for each entry in <c>Kinds</c>.
+    /// </summary>
     public async Task AwaitProgress(CancellationToken cancel)
     {
         var since = history.Now;
@@ -72,10 +75,16 @@ internal sealed class Workloads(FaultyEnsemble ensemble, FaultOptions options, R
         }
     }
 
-    /// <summary>Draws a timeout in milliseconds. Short sessions expire during faults. Long sessions survive a slow machine.</summary>
+    /// <summary>
+    /// Picks a random session timeout in milliseconds. Most are short, so that sessions expire during faults. Some are long, so that
+    /// clients make progress even on a slow machine.
+    /// </summary>
     private static int SessionTimeout() => Random.Shared.Next(4) == 0 ? 10_000 : Random.Shared.Next(2000, 4000);
 
-    /// <summary>Repeats a step. Opens a new session when a session has ended, and after a random time.</summary>
+    /// <summary>
+    /// Runs <paramref name="step"/> in a loop until the run stops. Replaces the session whenever it expires, and also every 20 to 120
+    /// seconds.
+    /// </summary>
     private Task InSessions(
         string name, FaultyMember? only, Func<string, QuorateSession, CancellationToken, Task> step, CancellationToken stop) =>
         Repeat(async connecting =>

@@ -5,7 +5,9 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>A page in a headless Chromium, which is used through its DevTools protocol: by keys, by the mouse, and by JavaScript.</summary>
+/// <summary>
+/// Drives a page in headless Chromium through the DevTools protocol: presses keys, clicks elements and evaluates JavaScript.
+/// </summary>
 internal sealed partial class Browser : IAsyncDisposable
 {
     private readonly Process _process;
@@ -14,7 +16,7 @@ internal sealed partial class Browser : IAsyncDisposable
 
     private Browser(Process process) => _process = process;
 
-    /// <summary>Opens a page.</summary>
+    /// <summary>Launches Chromium and opens the page at the given URL.</summary>
     /// <param name="address">The address of the page.</param>
     /// <param name="profile">A folder for the browser's own files.</param>
     /// <param name="cancel">Cancels the launch.</param>
@@ -30,7 +32,7 @@ internal sealed partial class Browser : IAsyncDisposable
             line = await browser._process.StandardError.ReadLineAsync(cancel);
         while (line is not null && !Port().IsMatch(line));
         Assert.NotNull(line);
-        _ = browser._process.StandardError.ReadToEndAsync(cancel);   // so that the browser never waits for a reader
+        _ = browser._process.StandardError.ReadToEndAsync(cancel);   // drain stderr, so that Chromium never blocks on a full pipe
         using var client = new HttpClient();
         using var pages =
             JsonDocument.Parse(await client.GetStringAsync($"http://127.0.0.1:{Port().Match(line).Groups[1]}/json/list", cancel));
@@ -39,21 +41,21 @@ internal sealed partial class Browser : IAsyncDisposable
         return browser;
     }
 
-    /// <summary>Returns the value of an expression as text.</summary>
+    /// <summary>Evaluates the given JavaScript expression in the page, and returns the result as a string.</summary>
     public async Task<string> Evaluate(string expression, CancellationToken cancel)
     {
         var answer = await Send("Runtime.evaluate", new { expression = $"String({expression})" }, cancel);
         return answer.GetProperty("result").GetProperty("value").GetString()!;
     }
 
-    /// <summary>Returns the value of a promise as text, or its error.</summary>
+    /// <summary>Awaits the given JavaScript promise in the page, and returns its result or rejection reason as a string.</summary>
     public async Task<string> Await(string promise, CancellationToken cancel)
     {
         var answer = await Send("Runtime.evaluate", new { expression = $"({promise}).then(String, String)", awaitPromise = true }, cancel);
         return answer.GetProperty("result").GetProperty("value").GetString()!;
     }
 
-    /// <summary>Waits until an expression is true.</summary>
+    /// <summary>Waits until the given JavaScript expression is true in the page.</summary>
     public async Task Until(string expression, CancellationToken cancel)
     {
         for (var since = Stopwatch.GetTimestamp(); await Evaluate(expression, cancel) != "true"; await Task.Delay(50, cancel))
@@ -92,7 +94,7 @@ internal sealed partial class Browser : IAsyncDisposable
             await Send("Input.dispatchMouseEvent", new { type, x = middle[0], y = middle[1], button = "left", clickCount = 1 }, cancel);
     }
 
-    /// <summary>Sets the size of the window in pixels, and the preferences of the user.</summary>
+    /// <summary>Sets the viewport size in pixels, and the user's dark mode and reduced motion preferences.</summary>
     public async Task Emulate(int width, int height, bool isDark, bool reducesMotion, CancellationToken cancel)
     {
         await Send("Emulation.setScrollbarsHidden", new { hidden = true }, cancel);
@@ -109,7 +111,9 @@ internal sealed partial class Browser : IAsyncDisposable
     public async Task<byte[]> Screenshot(CancellationToken cancel) =>
         (await Send("Page.captureScreenshot", new { }, cancel)).GetProperty("data").GetBytesFromBase64();
 
-    /// <summary>Returns the names that a screen reader has for the elements with the given roles.</summary>
+    /// <summary>
+    /// Returns the accessible names, as a screen reader would announce them, of all elements with one of the given ARIA roles.
+    /// </summary>
     public async Task<List<string>> AccessibleNames(string[] roles, CancellationToken cancel) =>
     [
         .. (await Send("Accessibility.getFullAXTree", new { }, cancel)).GetProperty("nodes").EnumerateArray()

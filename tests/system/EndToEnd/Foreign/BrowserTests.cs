@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>The web console, as Chromium shows it.</summary>
+/// <summary>Tests the web console in headless Chromium.</summary>
 [Slow]
 public sealed partial class BrowserTests : IAsyncLifetime
 {
@@ -92,7 +92,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         Assert.Equal("reads writes", await LinesOf("rate"));
         Assert.Equal("writes", await LinesOf("latency"));
 
-        // The first entry of a legend is the time.
+        // Returns the series names in a graph's legend. Skips the first legend entry, which labels the time axis.
         Task<string> LinesOf(string graph) => browser.Evaluate(
             $"[...document.querySelectorAll('#{graph} .u-label')].slice(1).map(label => label.textContent).join(' ')", cancel);
     }
@@ -173,7 +173,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         await (await waiting).DisposeAsync();
     }
 
-    /// <summary>Returns the text of a page, with single spaces.</summary>
+    /// <summary>Returns the text of the given console page, with HTML tags removed and whitespace collapsed.</summary>
     private async Task<string> Text(string page) => Spaces().Replace(Tags().Replace(await Dom(page), " "), " ");
 
     /// <summary>Returns the document after its scripts have run.</summary>

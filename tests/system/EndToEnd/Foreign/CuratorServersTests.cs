@@ -3,7 +3,10 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>Curator takes its servers from /zookeeper/config, unless the server lines have no client ports, as in the chart.</summary>
+/// <summary>
+/// Tests that Curator keeps its configured connection string when the cluster's server lines have no client ports, as in the Helm chart. If
+/// /zookeeper/config listed client ports, Curator would replace its connection string with those addresses.
+/// </summary>
 [Slow]
 public sealed class CuratorServersTests
 {

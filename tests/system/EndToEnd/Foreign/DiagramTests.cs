@@ -4,7 +4,9 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>The diagrams of simulated runs in Chromium, including those of simulation/stale-master.md.</summary>
+/// <summary>
+/// Tests in Chromium the space-time diagrams that the simulator draws, including the examples in simulation/stale-master.md.
+/// </summary>
 [Slow]
 public sealed class DiagramTests : IDisposable
 {
@@ -66,7 +68,10 @@ public sealed class DiagramTests : IDisposable
         Assert.Matches(@"Client 2 learns that session \S+ expired", story);
     }
 
-    /// <summary>Runs the guide's command that draws a page, checks the output that the guide quotes, and opens the page.</summary>
+    /// <summary>
+    /// Runs the command from simulation/stale-master.md that generates the given HTML page, checks that it prints the output shown in that
+    /// guide, and opens the page in Chromium.
+    /// </summary>
     private async Task<Browser> DrawAsInGuide(string page)
     {
         Tools.NeedChromium();

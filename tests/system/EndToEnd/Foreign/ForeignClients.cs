@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Quorate.Tests.EndToEnd.Foreign;
 
 /// <summary>
-/// Foreign clients, with scripts in their own languages, and a server in a separate process. The same scripts run against the real
-/// ZooKeeper, which reveals wrong expectations in a script.
+/// Tests third-party ZooKeeper clients (kazoo, Java, Curator and C) by running scripts in their own languages against a server process. The
+/// same scripts also run against the real ZooKeeper, to verify that their expectations are correct.
 /// </summary>
 public abstract class ForeignClients
 {
@@ -50,7 +50,8 @@ public abstract class ForeignClients
     {
         Tools.NeedCliMt();
         using var folder = new TempFolder();
-        // The client buffers its output to a pipe. stdbuf switches that off.
+        // The C shell buffers its output when it writes to a pipe. Disable that with stdbuf, so that the test sees each response
+        // immediately.
         var command = await CCommand(folder, "stdbuf", "-o0", Tools.CliMt!, await Endpoint());
         await ShellConversation.Run("cli_mt.conversation", command, Cancel);
     }
@@ -74,7 +75,10 @@ public abstract class ForeignClients
 
     private protected virtual ProcessStartInfo JavaShellCommand(string endpoint) => Command(Tools.ZkCli!, "-server", endpoint);
 
-    /// <summary>Returns how to run a program that uses the C client. Files that it needs go into <paramref name="folder"/>.</summary>
+    /// <summary>
+    /// Builds the command that runs the given program, which uses ZooKeeper's C client. An override may create helper files in
+    /// <paramref name="folder"/>.
+    /// </summary>
     private protected virtual Task<ProcessStartInfo> CCommand(TempFolder folder, string program, params string[] arguments) =>
         Task.FromResult(Command(program, arguments));
 
@@ -85,14 +89,14 @@ public abstract class ForeignClients
     }
 }
 
-/// <summary>Foreign clients with Quorate.</summary>
+/// <summary>Runs the third-party client tests against Quorate.</summary>
 [Slow]
 public sealed class ForeignClientsOfQuorate(QuorateFixture fixture) : ForeignClients, IClassFixture<QuorateFixture>
 {
     private protected override async Task<string> Endpoint() => (await ((IServerFixture)fixture).Server()).Endpoint;
 }
 
-/// <summary>Foreign clients with the real ZooKeeper.</summary>
+/// <summary>Runs the third-party client tests against the real ZooKeeper.</summary>
 [Slow]
 public sealed class ForeignClientsOfZooKeeper(ZooKeeperFixture fixture) : ForeignClients, IClassFixture<ZooKeeperFixture>
 {

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>Foreign clients over TLS, connected to a follower of a closed cluster. A client that stalls hangs its test.</summary>
+/// <summary>
+/// Runs the third-party client tests in a production-like setup: over TLS, against a follower of a cluster that requires authentication.
+/// Session timeouts are very long, so a stalled connection times the test out before a ping can unblock it.
+/// </summary>
 [Slow]
 public sealed class ForeignClientsInProduction(ProductionCluster cluster) : ForeignClients, IClassFixture<ProductionCluster>
 {
@@ -24,7 +27,9 @@ public sealed class ForeignClientsInProduction(ProductionCluster cluster) : Fore
         return Command(Tools.Java!, [.. cluster.Authority.JavaOptions("TLSv1.3"), .. arguments]);
     }
 
-    /// <summary>Starts the shell's main class, because the class path of zkCli.sh is fixed and lacks two Netty jars.</summary>
+    /// <summary>
+    /// Runs the Java shell's main class directly, because zkCli.sh has a fixed class path that lacks two Netty jars needed for TLS.
+    /// </summary>
     private protected override ProcessStartInfo JavaShellCommand(string endpoint) =>
         JavaCommand("org.apache.zookeeper.ZooKeeperMain", "-server", endpoint, "-timeout", ProductionCluster.SessionTimeout);
 

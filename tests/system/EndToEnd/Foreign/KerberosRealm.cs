@@ -4,15 +4,15 @@ using System.Globalization;
 namespace Quorate.Tests.EndToEnd.Foreign;
 
 /// <summary>
-/// A Kerberos server on the loopback interface, with the service zookeeper on this machine and a client. The names are those that kazoo's
-/// own tests expect.
+/// A test fixture that runs a Kerberos KDC on the loopback interface, with principals for a local zookeeper service and for one client. It
+/// uses the realm and principal names that kazoo's own test suite expects.
 /// </summary>
 public sealed class KerberosRealm : IDisposable
 {
     /// <summary>The name of the realm.</summary>
     public const string Name = "KAZOOTEST.ORG";
 
-    /// <summary>The name of the client.</summary>
+    /// <summary>The name of the client's Kerberos principal.</summary>
     public const string Client = "client";
 
     private readonly TempFolder _folder = new();
@@ -55,16 +55,16 @@ public sealed class KerberosRealm : IDisposable
         _server = Process.Start(Command(Tools.Krb5Kdc, "-n"))!;
     }
 
-    /// <summary>The folder with the files below.</summary>
+    /// <summary>The directory that contains krb5.conf and the keytabs.</summary>
     public string Folder => _folder.Path;
 
     /// <summary>The krb5.conf for clients and services.</summary>
     public string ClientConfig => _folder["krb5.conf"];
 
-    /// <summary>The keys of the service.</summary>
+    /// <summary>The path of the zookeeper service's keytab.</summary>
     public string ServerKeys => _folder["server.keytab"];
 
-    /// <summary>The keys of the client.</summary>
+    /// <summary>The path of the client's keytab.</summary>
     public string ClientKeys => _folder["client.keytab"];
 
     /// <inheritdoc/>

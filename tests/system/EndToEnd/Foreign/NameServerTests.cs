@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>Members and the .NET client in a network of their own, with a name server that the test controls.</summary>
+/// <summary>
+/// Tests how members and the .NET client cope with slow or wrong DNS answers. They run in a private network namespace with a DNS server
+/// that the test controls.
+/// </summary>
 [Slow]
 public sealed class NameServerTests
 {

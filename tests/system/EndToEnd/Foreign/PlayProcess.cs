@@ -2,16 +2,21 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>quorate play, and a browser with its page. Tests share both, because each takes long to start.</summary>
+/// <summary>
+/// A test fixture that runs <c>quorate play</c> and opens its page in a browser. Tests share both, because they are slow to start.
+/// </summary>
 public sealed class PlayProcess : IAsyncDisposable
 {
     private Process? _process;
     private Task<Browser>? _browser;
 
-    /// <summary>A folder that is deleted at the end.</summary>
+    /// <summary>A temporary directory that is deleted when the fixture is disposed.</summary>
     internal string Folder { get; } = Directory.CreateTempSubdirectory("quorate-play").FullName;
 
-    /// <summary>Returns the browser with the loaded page. The first call starts the command, which may have to publish the page.</summary>
+    /// <summary>
+    /// Returns the shared browser, showing the playground page. The first call starts <c>quorate play</c>, which may first have to build
+    /// the page with <c>dotnet publish</c>.
+    /// </summary>
     internal Task<Browser> Open(CancellationToken cancel)
     {
         Tools.NeedChromium();

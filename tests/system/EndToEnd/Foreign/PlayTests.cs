@@ -3,14 +3,20 @@ using Quorate.Tests.Simulation.Stories;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>The page of quorate play in Chromium. Screenshots are left in the folder "screenshots" beside the test program.</summary>
+/// <summary>
+/// Tests the playground page of <c>quorate play</c> in Chromium. Screenshots are saved in the "screenshots" directory next to the test
+/// executable.
+/// </summary>
 [Collection("builds")]
 [Slow]
 public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IAsyncLifetime
 {
     private const int Laptop = 1280, Phone = 375, Height = 780;
 
-    /// <summary>An expression that lists what is wrong with the layout and the texts.</summary>
+    /// <summary>
+    /// A JavaScript expression that lists the page's visible defects: horizontal overflow, overlapping cards, unfilled text placeholders
+    /// and error messages.
+    /// </summary>
     private const string Flaws = """
         (boxes => [
             document.documentElement.scrollWidth > innerWidth && 'wider than the window',
@@ -30,14 +36,17 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     {
         _browser = await play.Open(Cancel);
         await Idle();
-        // Slow motion keeps a story from advancing between locating a button and clicking it.
+        // Slow down playback, so that the page does not change between locating a button and clicking it.
         await Evaluate("document.querySelector('#speed').value = '0.1'");
         await Prepare(Laptop);
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>The phone cases also use dark mode, Chinese, reduced motion and a five-member registry.</summary>
+    /// <summary>
+    /// To cover more variations in few runs, the cases at phone width also use dark mode, Chinese, reduced motion and the five-member
+    /// variant of the registry story.
+    /// </summary>
     [Theory]
     [InlineData(Laptop, false)]
     [InlineData(Phone, true)]
@@ -145,7 +154,8 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     {
         var folder = Path.Combine(play.Folder, "site");
         var (code, _, errors) = await QuorateProcess.Run(Cancel, "play", "--export", folder);
-        Assert.Equal((0, ""), (code, errors));   // a second build would announce itself
+        // An empty stderr shows that the export reused the page that was already built, since a rebuild prints a message.
+        Assert.Equal((0, ""), (code, errors));
         var loaded = await Evaluate("performance.getEntriesByType('resource').map(file => file.name.replace(location.origin, ''))");
         Assert.Contains("/_framework/Quorate.Kernel.wasm", loaded.Split(','));
         Assert.All(loaded.Split(','), path => Assert.True(File.Exists(folder + path), path));
@@ -170,7 +180,9 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
             await Use("#language");
     }
 
-    /// <summary>Checks that a screenshot has the preferred color scheme, and that each machine's badge is visible in its color.</summary>
+    /// <summary>
+    /// Takes and saves a screenshot. Asserts that it has the expected light or dark theme, and that nothing covers any machine's badge.
+    /// </summary>
     private async Task CheckScreenshot(string name, bool isDark)
     {
         await Evaluate("(document.querySelector('#play').click(), scrollTo(0, 0))");

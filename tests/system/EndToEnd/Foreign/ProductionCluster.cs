@@ -3,11 +3,15 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>A closed cluster of three members with a peer secret and mutual TLS for clients. The first test of a class starts it.</summary>
+/// <summary>
+/// A test fixture with a three-member cluster that is secured as in production: clients must authenticate and use mutual TLS, and the
+/// members share a peer secret. It starts on first use.
+/// </summary>
 public sealed class ProductionCluster : IAsyncDisposable
 {
     /// <summary>
-    /// One hour, in milliseconds, so that a stalled script times out before a client ping can unblock it and hide the stall.
+    /// A session timeout of one hour, in milliseconds, which makes client pings very rare. A ping could unblock a stalled connection and
+    /// hide the bug; without one, the test times out.
     /// </summary>
     public const string SessionTimeout = "3600000";
 
@@ -55,7 +59,10 @@ public sealed class ProductionCluster : IAsyncDisposable
         return trio;
     }
 
-    /// <summary>Lets the scripts create their top-level znodes, which a closed cluster reserves for the superuser by default.</summary>
+    /// <summary>
+    /// Grants the test user alice all permissions on the root, so that the scripts can create top-level znodes. With <c>quorate.closed</c>,
+    /// only the superuser may do that by default.
+    /// </summary>
     private static async Task GrantRootToAlice(ServerProcess member, CancellationToken cancel)
     {
         var options = new QuorateOptions { ConnectionString = member.Endpoint, Credential = "super:secret" };

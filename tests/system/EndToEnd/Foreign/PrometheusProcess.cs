@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>A real Prometheus that reads the metrics of some servers every second.</summary>
+/// <summary>A real Prometheus process that scrapes the given servers every second.</summary>
 internal sealed class PrometheusProcess : IDisposable
 {
     private static readonly HttpClient Client = new();
@@ -44,7 +44,7 @@ internal sealed class PrometheusProcess : IDisposable
         _process = Process.Start(start)!;
     }
 
-    /// <summary>Runs promtool with a text as its input. Returns its exit code and what it printed.</summary>
+    /// <summary>Runs promtool with <paramref name="input"/> on its standard input. Returns its exit code and output.</summary>
     public static async Task<(int Code, string Output)> PromTool(string input, CancellationToken cancel, params string[] arguments)
     {
         var start = new ProcessStartInfo(Tools.PromTool!, arguments)
@@ -61,7 +61,9 @@ internal sealed class PrometheusProcess : IDisposable
         return (process.ExitCode, await output + await errors);
     }
 
-    /// <summary>Returns the labels of each series that a query finds; none while Prometheus starts.</summary>
+    /// <summary>
+    /// Runs the given PromQL query, and returns the labels of each matching series. Returns an empty list if Prometheus is not ready yet.
+    /// </summary>
     public async Task<IReadOnlyList<IReadOnlyDictionary<string, string>>> Query(string query, CancellationToken cancel)
     {
         try

@@ -19,7 +19,8 @@ internal sealed class RealServer : IDisposable
             "admin.enableServer=false", "4lw.commands.whitelist=srvr"]);
         var start = new ProcessStartInfo("java") { RedirectStandardOutput = true, RedirectStandardError = true };
         foreach (var argument in (string[])["-Xmx256m", "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.preAllocSize=64",
-            "-Dznode.container.checkIntervalMs=3600000",   // so that only requests change the tree
+            // Effectively disable container cleanup, so that only client requests change the tree.
+            "-Dznode.container.checkIntervalMs=3600000",
             .. properties,
             "-cp", $"{Jar}:/usr/share/java/slf4j-simple.jar", "org.apache.zookeeper.server.quorum.QuorumPeerMain", config])
             start.ArgumentList.Add(argument);
@@ -42,7 +43,7 @@ internal sealed class RealServer : IDisposable
         Assert.SkipUnless(isThere, "ZooKeeper or Java is not installed");
     }
 
-    /// <summary>Opens a single session as soon as the server serves clients.</summary>
+    /// <summary>Waits until ZooKeeper is serving clients, and then opens a session.</summary>
     public RawSession Connect(int timeoutMilliseconds = 30_000)
     {
         for (var timeout = Stopwatch.StartNew(); !Serves(); Thread.Sleep(50))
@@ -59,7 +60,8 @@ internal sealed class RealServer : IDisposable
     }
 
     /// <summary>
-    /// Returns whether the server serves clients. A connection during its start may never get a reply, so the caller tries again.
+    /// Uses <c>srvr</c> to check whether ZooKeeper is serving clients. ZooKeeper may never answer a connection made during its startup, so
+    /// the check times out and returns false, and the caller retries.
     /// </summary>
     private bool Serves()
     {

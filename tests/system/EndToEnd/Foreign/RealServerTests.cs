@@ -7,7 +7,10 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>Quorate imports data directories that ZooKeeper wrote, and ZooKeeper reads those that these tests generate.</summary>
+/// <summary>
+/// Tests that the import reads the same tree from a data directory as a real ZooKeeper does, both for files that ZooKeeper wrote and for
+/// handcrafted ones.
+/// </summary>
 [Slow]
 public sealed class RealServerTests : IDisposable
 {
@@ -60,7 +63,8 @@ public sealed class RealServerTests : IDisposable
         snapshot.Node("/again", "new", czxid: 0xa, cversion: 1, pzxid: 0xb, acl: 1);
         snapshot.Node("/same-acl", acl: 1);
         snapshot.Node("/again/child", czxid: 0xb);
-        // The ACL of /young is not in the table. The server numbers ACLs in order and will assign the number 2 to it.
+        // /young refers to ACL id 2, which is missing from the snapshot's ACL table. ZooKeeper assigns ACL ids sequentially, so replaying
+        // the log's create of /young gives its ACL that same id.
         snapshot.Node("/young", czxid: 0xc, acl: 2);
         snapshot.Node("/eph", czxid: 3, owner: LogFile.Session + 1);
         snapshot.Node("/orphans", czxid: 3, cversion: 1, pzxid: 4);
@@ -108,7 +112,9 @@ public sealed class RealServerTests : IDisposable
         return import;
     }
 
-    /// <summary>Sends requests of all kinds, with many outstanding, so that snapshots are taken while the server applies them.</summary>
+    /// <summary>
+    /// Sends random pipelined writes of all kinds, so that ZooKeeper takes its snapshots while the tree is changing (fuzzy snapshots).
+    /// </summary>
     private sealed class Workload(List<RawSession> sessions)
     {
         private readonly Random _random = new(1);
@@ -162,7 +168,7 @@ public sealed class RealServerTests : IDisposable
             }
         }
 
-        /// <summary>Writes a multi of three operations, of which any can fail.</summary>
+        /// <summary>Encodes a multi with a create, a setData and a delete, any of which may fail.</summary>
         private void Multi(JuteWriter writer, string path)
         {
             foreach (var op in (ReadOnlySpan<OpCode>)[OpCode.Create, OpCode.SetData, OpCode.Delete])
@@ -204,7 +210,10 @@ public sealed class RealServerTests : IDisposable
             writer.Int(-1);
         }
 
-        /// <summary>Writes an open ACL, sometimes with a rare entry, so that snapshots lack some ACLs.</summary>
+        /// <summary>
+        /// Encodes an open ACL, sometimes with an extra random entry. New ACLs thus keep appearing, so a fuzzy snapshot can contain znodes
+        /// whose ACL is missing from its ACL table.
+        /// </summary>
         private void Acl(JuteWriter writer)
         {
             var own = _random.Next(4) == 0;

@@ -5,8 +5,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.EndToEnd.Foreign;
 
 /// <summary>
-/// kazoo and the Java client with SASL: users with passwords (DIGEST-MD5) and with Kerberos (GSSAPI). The real ZooKeeper shows whether the
-/// scripts are right.
+/// Tests SASL authentication of kazoo and the Java client, with passwords (DIGEST-MD5) and with Kerberos (GSSAPI). The scripts also run
+/// against the real ZooKeeper, to verify that their expectations are correct.
 /// </summary>
 [Slow]
 public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRealm>, IDisposable
@@ -138,7 +138,10 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
         Assert.Contains("has no key for the principal zookeeper/elsewhere@", refusal.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>kazoo's tests start ZooKeeper by running <c>java</c>. A shim of that name starts Quorate with the same files.</summary>
+    /// <summary>
+    /// kazoo's test suite starts ZooKeeper by running <c>java</c>. This test puts a fake <c>java</c> on the PATH that starts Quorate with
+    /// the same configuration files instead.
+    /// </summary>
     [Fact]
     public async Task Kazoos_own_SASL_tests_pass()
     {
@@ -193,7 +196,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
         }
         ServerProcess server = isZooKeeper ? new ZooKeeperProcess(settings) : new QuorateProcess(settings);
         server.Variables["KRB5_CONFIG"] = _serverConfig ?? realm.ClientConfig;
-        server.Variables["TMPDIR"] = _folder["missing"];   // as on a read-only file system
+        server.Variables["TMPDIR"] = _folder["missing"];   // Give the server no usable temp directory, as on a read-only file system.
         await server.Start(Cancel);
         return server;
     }

@@ -1,6 +1,8 @@
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>quorate serve with files that are not valid for TLS. The error names the file and the remedy, and no server starts.</summary>
+/// <summary>
+/// Tests that <c>quorate serve</c> refuses to start with an unusable TLS key store, and that the error names the file and the remedy.
+/// </summary>
 public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<TlsAuthority>
 {
     [Theory]

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>A server in a separate process, with a secure port and a plain one.</summary>
+/// <summary>A server process that has both a TLS client port and a plaintext one.</summary>
 internal sealed class SecureServer : IAsyncDisposable
 {
     private readonly ServerProcess _process;
@@ -20,13 +20,15 @@ internal sealed class SecureServer : IAsyncDisposable
     /// <inheritdoc cref="ServerProcess.Prints"/>
     public Task<bool> Prints(string text, TimeSpan timeout, CancellationToken cancel) => _process.Prints(text, timeout, cancel);
 
-    /// <summary>Starts Quorate with the authority's certificate. Entries of <paramref name="settings"/> override the defaults.</summary>
+    /// <summary>
+    /// Starts Quorate with a server certificate issued by the given test CA. The given <paramref name="settings"/> override the defaults.
+    /// </summary>
     public static Task<SecureServer> Start(
         TlsAuthority authority, CancellationToken cancel, params (string Key, string Value)[] settings) =>
         Start(static settings => new QuorateProcess(settings), authority, cancel,
             [("ssl.keyStore.location", authority["server.pem"]), .. settings]);
 
-    /// <summary>Starts the real ZooKeeper with the authority's certificate.</summary>
+    /// <summary>Starts the real ZooKeeper with a server certificate issued by the given test CA.</summary>
     public static Task<SecureServer> StartZooKeeper(TlsAuthority authority, CancellationToken cancel) => Start(
         static settings => new ZooKeeperProcess(settings), authority, cancel,
         ("serverCnxnFactory", "org.apache.zookeeper.server.NettyServerCnxnFactory"),

@@ -7,7 +7,7 @@ internal interface IServerFixture
     Task<ServerProcess> Server();
 }
 
-/// <summary>The real ZooKeeper for a class of tests.</summary>
+/// <summary>A fixture that provides one real ZooKeeper process, shared by all tests in a class.</summary>
 public class ZooKeeperFixture : IServerFixture, IAsyncDisposable
 {
     private ZooKeeperProcess? _server;
@@ -38,7 +38,7 @@ public class ZooKeeperFixture : IServerFixture, IAsyncDisposable
     }
 }
 
-/// <summary>Quorate in a separate process, for a class of tests.</summary>
+/// <summary>A fixture that provides one Quorate process, shared by all tests in a class.</summary>
 public class QuorateFixture : IServerFixture, IAsyncDisposable
 {
     private QuorateProcess? _server;
@@ -78,13 +78,13 @@ public sealed class UndisturbedQuorateFixture : QuorateFixture
     private protected override IReadOnlyDictionary<string, string> Settings => ServerSettings.Undisturbed;
 }
 
-/// <summary>The real ZooKeeper with the configuration of the recorded transcripts.</summary>
+/// <summary>A fixture that runs the real ZooKeeper with the settings under which the protocol transcripts were recorded.</summary>
 public sealed class RecordedZooKeeperFixture : ZooKeeperFixture
 {
     private protected override IReadOnlyDictionary<string, string> Settings => ServerSettings.Recording;
 }
 
-/// <summary>Quorate in a separate process, with the configuration of the recorded transcripts.</summary>
+/// <summary>A fixture that runs Quorate with the settings under which the ZooKeeper protocol transcripts were recorded.</summary>
 public sealed class RecordedQuorateFixture : QuorateFixture
 {
     private protected override IReadOnlyDictionary<string, string> Settings => ServerSettings.Recording;

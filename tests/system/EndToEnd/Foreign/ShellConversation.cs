@@ -5,8 +5,9 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.EndToEnd.Foreign;
 
 /// <summary>
-/// Talks to the shell of another client line by line. A line "> x" of the script is typed, and a line "&lt; pattern" waits until the output
-/// since then matches. Output such as watch events can come at any time, so the patterns after a typed line can match in any order.
+/// Drives an interactive ZooKeeper shell from a script, like expect(1). A script line "> x" types the command x. A line "&lt; pattern"
+/// waits until the output since the last command matches the pattern. The patterns that follow a command may match in any order, because
+/// output such as watch events can arrive at any time.
 /// </summary>
 internal static class ShellConversation
 {
@@ -57,7 +58,8 @@ internal static class ShellConversation
                 Assert.True(DateTimeOffset.UtcNow < deadline, $"no answer matches {pattern}:\n{Text()}");
                 if (process.HasExited)
                 {
-                    // The last output may still be in transit.
+                    // The shell has exited, but its last output may not have been read yet. Wait for that, and then check the pattern one
+                    // last time.
                     await process.WaitForExitAsync(cancel);
                     deadline = DateTimeOffset.MinValue;
                 }

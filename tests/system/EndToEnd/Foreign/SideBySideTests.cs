@@ -4,7 +4,8 @@ using Quorate.Tests.EndToEnd.Transcripts;
 namespace Quorate.Tests.EndToEnd.Foreign;
 
 /// <summary>
-/// Random operations of a few clients with Quorate and with ZooKeeper 3.9.4. All replies and notifications must be equal.
+/// Differential tests that run the same random client operations against Quorate and ZooKeeper 3.9.4. All replies and watch notifications
+/// must be identical.
 /// </summary>
 /// <remarks>CsCheck_Iter sets the number of runs.</remarks>
 [Slow]
@@ -19,7 +20,7 @@ public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, Undisturb
         Compare(real, ours);
     }
 
-    /// <summary>A control: any difference here is a bug in the test harness.</summary>
+    /// <summary>A control experiment that compares ZooKeeper with itself, so any difference is a bug in the test harness.</summary>
     [Fact]
     public async Task ZooKeeper_answers_like_another_ZooKeeper()
     {
@@ -27,7 +28,10 @@ public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, Undisturb
         Compare(real, real);
     }
 
-    /// <summary>See kernel/docs/semantics.md#differences-from-zookeeper.</summary>
+    /// <summary>
+    /// If a multi creates a container with the ephemeral flag, ZooKeeper treats it as ephemeral for the rest of that multi, and so rejects
+    /// children. Quorate does not. See kernel/docs/semantics.md#differences-from-zookeeper.
+    /// </summary>
     [Fact]
     public async Task Only_ZooKeeper_treats_a_container_with_the_ephemeral_flag_as_ephemeral_until_its_multi_ends()
     {

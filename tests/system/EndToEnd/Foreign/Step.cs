@@ -1,6 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>A step of one of the clients. Requests are encoded already, so the test compares the protocol itself.</summary>
+/// <summary>
+/// One step of a differential test: a request and the client that sends it. The request is stored as raw bytes, so the servers are compared
+/// at the wire level, without a client library.
+/// </summary>
 internal sealed record Step(int Client, Request Request)
 {
     public const int CloseSession = -11;
@@ -19,8 +22,8 @@ internal sealed record Step(int Client, Request Request)
 internal sealed record Request(string Text, int Code, string Kind, JuteBytes Body)
 {
     /// <summary>
-    /// The request is sent only if the client may read these paths. Otherwise the servers differ on purpose
-    /// (kernel/docs/semantics.md#differences-from-zookeeper).
+    /// The paths on which the client needs read permission. If it lacks one, the request is skipped, because Quorate deliberately answers
+    /// differently from ZooKeeper in that case (kernel/docs/semantics.md#differences-from-zookeeper).
     /// </summary>
     public IReadOnlyList<string> NeedsRead { get; init; } = [];
 

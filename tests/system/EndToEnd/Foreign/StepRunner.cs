@@ -4,7 +4,10 @@ using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>Runs steps on a server and records all replies. Values that differ between runs are replaced by symbols.</summary>
+/// <summary>
+/// Sends a sequence of requests to a server and logs all replies. Values that vary between runs, such as session ids and zxids, are
+/// replaced by placeholders, so that two logs can be compared.
+/// </summary>
 internal sealed class StepRunner
 {
     private const int GetData = 4;
@@ -28,7 +31,7 @@ internal sealed class StepRunner
 
         public int Xid { get; set; }
 
-        /// <summary>The notifications since the last barrier.</summary>
+        /// <summary>The watch notifications received during the current step. <c>Barrier</c> moves them to the log.</summary>
         public List<string> Events { get; } = [];
     }
 
@@ -105,7 +108,10 @@ internal sealed class StepRunner
         _log.Add(PlainJson.Text(FrameMeaning.Of(frame, "connect", _symbols, _target.Clock)));
     }
 
-    /// <summary>Sends a ping after the step. Notifications of the step arrive before the pong.</summary>
+    /// <summary>
+    /// Logs the watch notifications that the last step triggered. To be sure that all have arrived, each client pings the server and waits
+    /// for the reply, which is sent after them.
+    /// </summary>
     private void Barrier(bool inOrder)
     {
         foreach (var client in _clients)
@@ -126,7 +132,7 @@ internal sealed class StepRunner
             var meaning = FrameMeaning.Of(Frame(client), kind, _symbols, _target.Clock);
             if ((int)meaning["xid"]! != -1)
                 return meaning;
-            // The zxid of a notification depends on the version of the server.
+            // Exclude a notification's zxid from the comparison, because it differs between server versions.
             meaning.Remove("zxid");
             client.Events.Add($"  c{Array.IndexOf(_clients, client)} is told {PlainJson.Text(meaning)}");
         }

@@ -2,12 +2,14 @@ using CsCheck;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
 
-/// <summary>Creates random requests, including invalid ones, for a few paths, so that the clients affect each other.</summary>
+/// <summary>
+/// Generates random requests, including invalid ones. They use only a few paths, so that different clients often touch the same znodes.
+/// </summary>
 internal static class Steps
 {
     public const int Clients = 3;
 
-    /// <summary>The id of the credential u1:p, user:base64(sha1("u1:p")).</summary>
+    /// <summary>The digest ACL id for the credential "u1:p": the user name, a colon, and base64(sha1("u1:p")).</summary>
     private static readonly string DigestOfU1 = "u1:" + Convert.ToBase64String(Sha1("u1:p"));
 
     private static readonly Gen<string> Path = Gen.Frequency(
@@ -37,8 +39,9 @@ internal static class Steps
             ("bad ip", static body => body.Acl("ip", "127.0.0.256")))));
 
     /// <summary>
-    /// Never creates a sequential "/v", whose number would depend on earlier runs. The TTL is never -1, which with non-TTL flags
-    /// would crash ZooKeeper. The TTLs used are either invalid or so long that no znode expires.
+    /// Generates create requests. The path is never "/v" itself, because its sequence number would depend on earlier runs. The TTL is never
+    /// -1, because that crashes ZooKeeper when combined with non-TTL flags. Each TTL is either invalid or too long to expire during the
+    /// test.
     /// </summary>
     private static readonly Gen<Request> Create =
         from code in Gen.OneOf(1, 1, 15, 19, 21)
@@ -135,7 +138,7 @@ internal static class Steps
         from child in Path.Array[0, 2]
         select new Request($"setWatches data={List(data)} exist={List(exist)} child={List(child)}", 101, "setWatches", Built(body =>
         {
-            // Claims to have seen every change, because actual zxids differ between the servers.
+            // Send the maximum as the last seen zxid. A real zxid cannot be used, because zxids differ between the two servers.
             body.Long(long.MaxValue);
             foreach (var list in (string[][])[data, exist, child])
             {
@@ -173,7 +176,10 @@ internal static class Steps
     public static Request MultiOf(params Request[] parts) =>
         new($"multi [{string.Join("; ", parts.Select(part => part.Text))}]", 14, "multi", Parts(parts));
 
-    /// <summary>The servers differ on such a multi. <see cref="SideBySideTests"/> checks both answers separately.</summary>
+    /// <summary>
+    /// Returns whether a multi creates both a container with the ephemeral flag and a child of it. Quorate and ZooKeeper are known to
+    /// differ on this, so the generator excludes it and <see cref="SideBySideTests"/> has a separate test for it.
+    /// </summary>
     private static bool CreatesChildOfEphemeralContainer(Request[] parts)
     {
         var containers = new HashSet<string>();

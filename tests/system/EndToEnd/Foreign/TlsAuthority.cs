@@ -3,12 +3,12 @@ using System.Diagnostics;
 namespace Quorate.Tests.EndToEnd.Foreign;
 
 /// <summary>
-/// A certificate authority, created with openssl as an operator would, and its certificates: for a server, for the clients alice and bob,
-/// and an expired one. There is also an untrusted self-signed certificate, named stranger.
+/// A test CA, created with openssl as an operator would. It issues certificates for a server and for the clients "alice" and "bob", and an
+/// expired one named "late". The fixture also has an untrusted self-signed certificate named "stranger".
 /// </summary>
 public sealed class TlsAuthority : IDisposable
 {
-    /// <summary>The password of all protected files.</summary>
+    /// <summary>The password of all encrypted private keys and PKCS#12 key stores.</summary>
     public const string Password = "open sesame";
 
     /// <summary>The identity of alice in ACLs: the subject of her certificate, as Java formats it.</summary>
@@ -39,12 +39,15 @@ public sealed class TlsAuthority : IDisposable
         Store("alice.p12", "-inkey", "alice.key", "-in", "alice.crt");
     }
 
-    /// <summary>The folder with NAME.key and NAME.crt for each name, server.pem, .p12 files, and authority.pem.</summary>
+    /// <summary>
+    /// The directory that holds the generated keys and certificates: NAME.key and NAME.crt for each subject, the key stores server.pem and
+    /// NAME.p12, and the CA certificate authority.pem.
+    /// </summary>
     public string Folder => _folder.Path;
 
     public string this[string name] => _folder[name];
 
-    /// <summary>Returns the options of a JVM in which ZooKeeper's client and Curator connect with alice's certificate.</summary>
+    /// <summary>Returns the JVM options that make the ZooKeeper client and Curator connect over TLS with alice's certificate.</summary>
     public string[] JavaOptions(string protocol) =>
     [
         "-XX:TieredStopAtLevel=1",

@@ -7,7 +7,10 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>A member is given an address that does not work. Following Quorate's advice restores a healthy cluster.</summary>
+/// <summary>
+/// Tests in which an operator gives a member a wrong or unusable address. Quorate must report the mistake, and following its advice must
+/// restore a healthy cluster.
+/// </summary>
 [Slow]
 public sealed class AddressMistakeTests : IAsyncLifetime
 {
@@ -133,7 +136,10 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Examples are localhost and a Docker bridge address. Here a relay drops every caller except the member itself.</summary>
+    /// <summary>
+    /// Real examples of such an address are localhost and a Docker bridge address. The test simulates one with a TCP relay that forwards
+    /// connections from member 3 to itself, and drops those from the other members.
+    /// </summary>
     [Fact]
     public async Task Members_add_rejects_an_address_that_only_the_member_itself_can_reach()
     {
@@ -179,7 +185,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator.Until(async () => await _operator[1].Status() is { Members: [_, _, { NotConnectedTo: [2] }] });
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", _operator[3].Line, "--wait", "0"))
             .Contains($"The member list now contains {_operator[3].Line}.", StringComparison.Ordinal));
-        // As the leader, member 2 or 3 would leave the other one without service.
+        // Moving leadership to member 2 or 3 must be rejected, because the other of the two could not reach the new leader.
         await _operator.Until(async () => (await _operator[1].Status()).Leader is { } leader
             && (await LiteralOperator.Run(_operator[1], "leader", "move", leader == 3 ? "2" : "3")).Errors
                 .Contains("Cannot transfer leadership.", StringComparison.Ordinal));

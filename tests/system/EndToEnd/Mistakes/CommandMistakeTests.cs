@@ -6,7 +6,10 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes with quorate members. Following Quorate's advice restores a healthy cluster.</summary>
+/// <summary>
+/// Tests in which an operator misuses <c>quorate members</c>. Quorate must report the mistake, and following its advice must restore a
+/// healthy cluster.
+/// </summary>
 [Slow]
 public sealed class CommandMistakeTests : IAsyncLifetime
 {
@@ -16,7 +19,9 @@ public sealed class CommandMistakeTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
-    /// <summary>A member without a quorum may have missed an ACL change.</summary>
+    /// <summary>
+    /// A member without a quorum may have missed an ACL change, so by default it must not show znodes: they may no longer be public.
+    /// </summary>
     [Theory]
     [InlineData("false", HttpStatusCode.ServiceUnavailable), InlineData("true", HttpStatusCode.OK)]
     public async Task Without_a_quorum_the_HTTP_API_shows_znodes_only_in_read_only_mode(string readOnlyMode, HttpStatusCode expected)
@@ -203,7 +208,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Finds(at: 4, "not-a-member");
         var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
         Assert.Contains("Check its server line", message, StringComparison.Ordinal);
-        // A server configured with only its own line causes the same error, while its own status is clean, so the advice covers it.
+        // The same error occurs if the new server's config has only its own server line. That server's status then reports no problem, so
+        // this message must give the remedy for that case too.
         Assert.Contains("start it with an empty data directory and server lines for all members", message, StringComparison.Ordinal);
         await _operator.Recovers(at: 4, "add");
     }
@@ -282,7 +288,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
         await _operator[3].Start();
         await _operator.Finds(at: 1, "other-ensemble", member: 3);
-        // A server with restored data never copies the cluster's state, so accepting it would only invalidate the member's old disk.
+        // A server that holds restored data never copies the cluster's state, so it cannot become the replacement. The replace must be
+        // rejected, or it would invalidate the member's old disk for nothing.
         Assert.Contains("start it with an empty data directory", await _operator.Refused(at: 1, "members", "replace", "3"));
         await _operator.Finds(at: 3, "cannot-join");
         await _operator.Recovers(at: 1, "empty", "replace");
@@ -292,7 +299,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     public async Task Members_add_warns_about_a_loopback_client_address_on_a_named_host()
     {
         await _operator[4].Start();
-        var peers = _operator[4].Address.Replace("127.0.0.1", "127.1", StringComparison.Ordinal);   // counts as a name, and needs no DNS
+        // Quorate treats "127.1" as a host name, yet it resolves to the loopback address without DNS.
+        var peers = _operator[4].Address.Replace("127.0.0.1", "127.1", StringComparison.Ordinal);
         var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
             "members", "add", $"server.4={peers};127.0.0.1:{_operator[4].ClientPort}", "--dir", _operator[1].Config, "--wait", "120");
         Assert.True(code == 0, errors);

@@ -6,7 +6,9 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>One member's security or safety settings differ from the others'. Status reports this until it is corrected.</summary>
+/// <summary>
+/// Tests that <c>quorate status</c> reports security or safety settings that differ between members, until they are corrected.
+/// </summary>
 [Slow]
 public sealed class DisagreementTests : IAsyncDisposable
 {
@@ -223,13 +225,14 @@ public sealed class DisagreementTests : IAsyncDisposable
         _operator[3].Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
         _operator[3].Reload();
         await _operator.Finds(at: 3, "file-not-in-use", member: 3, quoting: "CN=member");
-        await _operator[1].Start();   // forces new peer connections, which would fail with the new certificate
+        // Restart member 1 to force new peer connections. They would fail if member 3 had switched to its not yet trusted certificate.
+        await _operator[1].Start();
         await _operator.Until(async () => (await _operator[3].Status()).FailuresSurvived == 1);
         foreach (var key in (string[])["ssl.quorum.trustStore.location", "quorate.peerSecretFile", "quorate.digestFile"])
             await _operator.Finds(at: 1, "settings-differ", changing: key);
 
         foreach (var machine in Three.Take(2))
-            Change(machine, former, next);   // the order does not matter
+            Change(machine, former, next);   // Member 3 lists the two CAs in the opposite order, which must not count as a difference.
         await DiffersIn("ssl.quorum.keyStore.location");
         await _operator.Until(async () =>
             (await _operator[1].Status()).Problems.Any(static it => !RestartRules.ForbidsRestart(it, "ssl.quorum.keyStore.location")));
@@ -280,7 +283,10 @@ public sealed class DisagreementTests : IAsyncDisposable
             && status.Members.All(it => it.Host?.CertificateExpires > former.IssuesUntil));
     }
 
-    /// <summary>Each letter is a member's certificate: A and B are self-signed and trusted, c and d chain to one trusted root.</summary>
+    /// <summary>
+    /// Each letter stands for one member's certificate. A and B are self-signed and in the trust store. c and d are issued by two
+    /// intermediate CAs under the same trusted root.
+    /// </summary>
     [Theory]
     [InlineData("AAA", false), InlineData("AB", false), InlineData("ABB", true), InlineData("cdd", false), InlineData("Ac", true)]
     public void Member_certificates_agree_if_they_share_one_trust_anchor_or_are_each_self_signed(string letters, bool differ)
@@ -394,7 +400,8 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Reload();
             Assert.DoesNotContain(machine.Log.All, static line => line.Contains("rejects the new certificate", StringComparison.Ordinal));
         }
-        // Another member's report may predate its reload, so wait instead of following the advice.
+        // Status may briefly report a problem based on what another member sent before its reload. Wait for that to clear, instead of
+        // calling Recovers, which would act on it.
         foreach (var machine in Three)
             await _operator.Until(async () => await machine.Status() is { Problems: [], FailuresSurvived: 1 });
     }
@@ -448,7 +455,10 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Finds(at: 3, "secret-rejected");
     }
 
-    /// <summary>Members still connect without TLS, so these faults would otherwise surface only when sslQuorum is enabled.</summary>
+    /// <summary>
+    /// With only portUnification set, members still connect to each other without TLS. Unless status reports a bad certificate now, it goes
+    /// unnoticed until sslQuorum is enabled.
+    /// </summary>
     [Theory]
     [InlineData("elsewhere", true, "does not match 127.0.0.1"), InlineData("localhost", false, "was not issued by a trusted CA")]
     public async Task A_certificate_that_members_would_refuse_is_reported_before_they_use_it(string host, bool isTrusted, string words)

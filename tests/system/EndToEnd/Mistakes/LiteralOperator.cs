@@ -10,14 +10,18 @@ using Quorate.Tests.Hosts.Tcp;
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
 /// <summary>
-/// A simulated operator of four machines who does not know what went wrong, and literally follows problems.md and error messages.
-/// It evaluates conditions in the advice, such as "If its disk is lost", and fills in placeholders.
+/// A test harness with four machines and a simulated operator, used to show that Quorate's advice is enough to fix a mistake. The operator
+/// does not diagnose anything, and only does what problems.md and the error messages say. It does evaluate conditions in that advice, such
+/// as "If its disk is lost", and fills in placeholders.
 /// </summary>
 internal sealed class LiteralOperator : IAsyncDisposable
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(120);
 
-    /// <summary>Problem codes whose remedy comes from a quoted kernel or handshake message, which is also logged.</summary>
+    /// <summary>
+    /// The status problems whose text quotes a log message from the kernel or the peer handshake. The remedy is in the quoted message, so
+    /// their text is matched against <c>Advice</c>.
+    /// </summary>
     private static readonly string[] CodesWithForeignAdvice = ["cannot-join", "handshake-failed", "address-unreachable"];
 
     private readonly List<MemberMachine> _machines = [];
@@ -34,7 +38,10 @@ internal sealed class LiteralOperator : IAsyncDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>Advice in messages without a problem code: a step name, a regex, and the action (null if it does not apply).</summary>
+    /// <summary>
+    /// How the operator acts on free-text advice. Each entry has a step name for tests to assert on, a regex that recognizes the advice,
+    /// and a function that returns the action to take, or null if the advice does not apply.
+    /// </summary>
     private (string Step, string Words, Func<MemberMachine, Match, Func<Task>?> Action)[] Advice =>
     [
         ("write myid", @"the N in its own server\.N line|or correct \S+myid", static (at, _) => () => SetId(at)),
@@ -87,12 +94,13 @@ internal sealed class LiteralOperator : IAsyncDisposable
             await machine.Start();
     }
 
-    /// <summary>Runs a command that must be refused, and returns its message.</summary>
+    /// <summary>Runs a quorate command on the given machine, asserts that it exits with 1, and returns its error output.</summary>
     public async Task<string> Refused(int at, params string[] arguments)
     {
         var (code, errors) = await Run(this[at], arguments);
         Assert.Equal(1, code);
-        // The whole error text is escaped, so a line break in Quorate's own message would be escaped like untrusted input.
+        // Commands escape control characters in the whole error text, so a line break in one of Quorate's own messages would be printed as
+        // \u000a. Check that the message has none.
         Assert.DoesNotContain(@"\u000a", errors, StringComparison.Ordinal);
         return errors;
     }
@@ -147,7 +155,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         Assert.Equal(steps.Order(StringComparer.Ordinal), _steps);
     }
 
-    /// <summary>Waits until the status on a machine has a problem.</summary>
+    /// <summary>Waits until the status on the given machine reports a matching problem.</summary>
     /// <param name="at">The machine.</param>
     /// <param name="code">The code of the problem.</param>
     /// <param name="member">The member that must have the problem.</param>
@@ -205,7 +213,10 @@ internal sealed class LiteralOperator : IAsyncDisposable
     private static Func<Task>? MountIfAbsent(MemberMachine machine) =>
         machine.Data == machine.Files["data"] ? null : () => Mount(machine, machine.Files["data"]);
 
-    /// <summary>Follows the first applicable advice in a status. If there is none, continues on the machine that a problem names.</summary>
+    /// <summary>
+    /// Acts on the first problem in the given status whose advice applies. If none does, but a problem says to run status on another
+    /// member, continues there. Returns whether an action was taken.
+    /// </summary>
     private async Task<bool> TryFollow(MemberMachine at, ServerStatus status)
     {
         foreach (var problem in status.Problems)
@@ -237,7 +248,9 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Returns the steps that the guide has for a problem. A step whose conditions do not hold has no action.</summary>
+    /// <summary>
+    /// Returns the remedies that problems.md lists for the given problem. The action of a remedy is null if its precondition does not hold.
+    /// </summary>
     private (string Step, Func<Task>? Action)[] StepsFor(Problem problem, MemberMachine at, ServerStatus status)
     {
         var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
@@ -309,7 +322,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         }
         catch (IOException)
         {
-            return null;   // an election on a busy machine
+            return null;   // A busy test machine can cause an election that drops the connection. The caller retries.
         }
     }
 
@@ -344,7 +357,10 @@ internal sealed class LiteralOperator : IAsyncDisposable
         await machine.Start();
     }
 
-    /// <summary>Corrects a setting on the first machine where it differs. Returns that machine's restart action, or null.</summary>
+    /// <summary>
+    /// Finds the first machine whose value for the given key differs from <paramref name="usual"/>, and corrects it. Returns an action that
+    /// restarts that machine, or null if no machine differs.
+    /// </summary>
     private Func<Task>? Align(string key, string? usual, int among = 4)
     {
         if (_machines[..among].Find(machine => machine.Settings.GetValueOrDefault(key) != usual) is not { } odd)
@@ -356,7 +372,10 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return odd.Start;
     }
 
-    /// <summary>Takes the steps of the guide for a lost majority. No client holds a lock, so there is nothing to wait for.</summary>
+    /// <summary>
+    /// Follows the lost majority procedure in recovery.md, restoring the cluster from the given survivor. It skips the wait for old leases
+    /// to expire, because no client holds a lock in these tests.
+    /// </summary>
     private async Task RestoreFrom(MemberMachine survivor)
     {
         foreach (var machine in _machines)

@@ -22,7 +22,9 @@ internal sealed class MemberMachine : IAsyncDisposable
         MyId = $"{id}";
     }
 
-    /// <summary>The intended member id, which may differ from <see cref="MyId"/>.</summary>
+    /// <summary>
+    /// The id that this member is supposed to have. A test can put a wrong one in the myid file through <see cref="MyId"/>.
+    /// </summary>
     public int Id { get; }
 
     public TempFolder Files { get; } = new();
@@ -47,7 +49,7 @@ internal sealed class MemberMachine : IAsyncDisposable
 
     public string Line => $"server.{Id}={Route ?? Address}{ClientPart}";
 
-    /// <summary>The ids of the server lines in its configuration.</summary>
+    /// <summary>The member ids for which this machine's zoo.cfg has a <c>server.N</c> line.</summary>
     public int[] Lines { get; set; }
 
     public Dictionary<string, string> Settings { get; } = new() { [SecretKey] = Secret };
@@ -70,10 +72,12 @@ internal sealed class MemberMachine : IAsyncDisposable
     /// <summary>Whether the member's original data is permanently lost.</summary>
     public bool IsLost { get; private set; }
 
-    /// <summary>Why the last start was refused; null if it was not.</summary>
+    /// <summary>The error message if the server refused to start on the last attempt; otherwise null.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>Whether status rereads the config file to check a restart, as it does under quorate serve.</summary>
+    /// <summary>
+    /// Whether status rereads zoo.cfg to predict if a restart would succeed, as it does for a server started by <c>quorate serve</c>.
+    /// </summary>
     public bool ChecksRestart { get; set; }
 
     public bool IsRunning => _running is not null;
@@ -148,7 +152,8 @@ internal sealed class MemberMachine : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns a server line. Emulates quorumListenOnAllIPs on one host: a server with a wrong myid still listens on its own ports.
+    /// Returns the <c>server.N</c> line for the given id in this machine's zoo.cfg. The line that myid selects always gets this machine's
+    /// ports, so that a server with a wrong myid still listens on its own ports. This emulates quorumListenOnAllIPs on a single host.
     /// </summary>
     private string LineOf(int id) =>
         id.ToString(CultureInfo.InvariantCulture) == MyId ? $"server.{id}={OwnHost ?? "127.0.0.1"}:{_peerPort}:{_electionPort}{ClientPart}"

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes in an ensemble whose members use TLS. Each status says so until it is corrected.</summary>
+/// <summary>Tests that operator mistakes in a cluster with TLS between its members are reported until they are corrected.</summary>
 [Slow]
 public sealed class MemberTlsMistakeTests : IAsyncDisposable
 {
@@ -202,7 +202,10 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Configures a step of the guide "From a secret to certificates", without a restart.</summary>
+    /// <summary>
+    /// Edits the machine's zoo.cfg, without restarting it, for the given step of the guide "From a secret to certificates". Step 0 is
+    /// plaintext only, step 1 also accepts TLS, step 2 also connects with TLS, and step 3 is TLS only.
+    /// </summary>
     private static void SetStep(MemberMachine machine, int step)
     {
         machine.ChecksRestart = true;

@@ -1,6 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>A member that is not running: the most common mistake, and so the one covered by the short test run.</summary>
+/// <summary>
+/// Tests how a member that is not running is reported. This is the most common operator mistake, so these tests are not marked
+/// <c>[Slow]</c> and are part of the quick test run.
+/// </summary>
 public sealed class MissingMemberTests : IAsyncDisposable
 {
     private readonly LiteralOperator _operator = new();
@@ -15,7 +18,10 @@ public sealed class MissingMemberTests : IAsyncDisposable
         await _operator.Recovers(at: 1, "start");
     }
 
-    /// <summary>With quorate.closed, the response lists member ids but hides their hosts and ports.</summary>
+    /// <summary>
+    /// This cluster requires authentication (<c>quorate.closed</c>), so the /readyz response lists only member ids and hides their hosts
+    /// and ports.
+    /// </summary>
     [Fact]
     public async Task The_probe_for_readiness_names_the_members_that_are_missing_for_a_majority()
     {

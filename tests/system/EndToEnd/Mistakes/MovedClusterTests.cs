@@ -1,6 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>The procedure in members.md for moving a whole cluster, after a reconfig has made the member list set the addresses.</summary>
+/// <summary>
+/// Tests the procedure in members.md for moving a whole cluster to new addresses. Each test first runs a reconfig, after which the
+/// addresses come from the replicated member list instead of zoo.cfg.
+/// </summary>
 [Slow]
 public sealed class MovedClusterTests : IAsyncLifetime
 {

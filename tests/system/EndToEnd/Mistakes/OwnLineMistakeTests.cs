@@ -2,7 +2,9 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Status reports config edits that would move a member's port away from where peers or clients connect.</summary>
+/// <summary>
+/// Tests that status reports a config edit after which a member would no longer listen on the address that its peers or clients connect to.
+/// </summary>
 [Slow]
 public sealed class OwnLineMistakeTests : IAsyncDisposable
 {
@@ -49,7 +51,10 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "client-address-differs");
     }
 
-    /// <summary>The running server also answers on 127.0.0.2, so probing the new address alone would find nothing wrong.</summary>
+    /// <summary>
+    /// The edited config binds only 127.0.0.2, but the peers connect to 127.0.0.1. Probing the new address cannot reveal this mistake,
+    /// because the running server listens on all addresses and answers there too.
+    /// </summary>
     [Theory]
     [InlineData(1, "127.0.0.1", "true"), InlineData(3, "127.0.0.1", "true"), InlineData(3, "0.0.0.0", "false")]
     public async Task Status_reports_narrowing_the_peer_listener_to_an_address_that_no_member_uses(int id, string host, string listensOnAll)

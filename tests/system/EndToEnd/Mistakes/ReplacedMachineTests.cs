@@ -1,6 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>The guide's steps for replacing a dead machine, in a cluster whose server lines omit client ports for Curator's sake.</summary>
+/// <summary>
+/// Tests the documented steps for replacing a dead machine. The cluster's server lines omit client ports, which keeps Curator from
+/// replacing its connection string with the addresses in /zookeeper/config.
+/// </summary>
 [Slow]
 public sealed class ReplacedMachineTests : IAsyncLifetime
 {

@@ -4,7 +4,10 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes around restarting a member. Following Quorate's advice restores a healthy cluster without data loss.</summary>
+/// <summary>
+/// Tests operator mistakes made before or while restarting a member. Following Quorate's advice must restore a healthy cluster without data
+/// loss.
+/// </summary>
 [Slow]
 public sealed class RestartMistakeTests : IAsyncLifetime
 {
@@ -65,7 +68,10 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Moving a file to another file system and back also replaces it with a copy.</summary>
+    /// <summary>
+    /// An operator can cause this by accident: moving a file to another file system and back creates a copy, while the server keeps the
+    /// original open.
+    /// </summary>
     [Theory]
     [InlineData("superblock")]
     [InlineData("journal-*")]
@@ -142,7 +148,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public async Task Status_reports_a_snapshot_that_was_replaced_by_a_symlink()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "links need no privilege on Linux");
-        await _operator[3].Start();   // the stop writes a snapshot
+        await _operator[3].Start();   // Restart the member, because it writes a snapshot when it shuts down.
         await _operator.Recovers(at: 1);
         var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, "snapshot-*")[0], _operator[3].Files["moved"]);
         File.Move(path, elsewhere);
@@ -158,7 +164,10 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>After umount -l, the data directory is empty if it was the mount point, and missing if it was below it.</summary>
+    /// <summary>
+    /// Simulates both outcomes of a lazy unmount (<c>umount -l</c>): the data directory disappears if it was inside the mounted volume, and
+    /// becomes empty if it was the mount point itself.
+    /// </summary>
     [Fact]
     public async Task Status_reports_an_unmounted_data_directory()
     {
@@ -195,7 +204,10 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Member 1 redials only every 2 s, so its last connection attempt predates member 3's restart.</summary>
+    /// <summary>
+    /// Member 1 retries its connection only every 2 s, so its last failed attempt is from before member 3 restarted. Status must report the
+    /// missing secret, and not that outdated failure.
+    /// </summary>
     [Fact]
     public async Task Status_does_not_call_a_member_unreachable_right_after_it_starts_without_its_secret()
     {
@@ -254,7 +266,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Finds(at: 1, "settings-differ", changing: "skipACL");
     }
 
-    /// <summary>A relay in front of member 1 acts as the firewall. The other members connect through it.</summary>
+    /// <summary>The firewall is simulated by a TCP relay through which the other members connect to member 1.</summary>
     [Fact]
     public async Task Status_detects_a_firewall_that_drops_only_new_connections()
     {
@@ -263,7 +275,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         relay.Start();
         _ = Task.Run(Relay, cancel);
         _operator[1].Route = $"{relay.LocalEndpoint}:2";
-        _operator[3].Settings["quorate.priority"] = "1";   // the lines of the leader become the member list
+        // Make member 3 the leader. The leader's server lines become the member list, and member 3's line for member 1 points to the relay.
+        _operator[3].Settings["quorate.priority"] = "1";
         await _operator.StartThree();
         await _operator.Until(async () => (await _operator[3].Status()).Leader == 3);
         await _operator.Recovers(at: 3);
@@ -275,7 +288,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         drops = false;
         await _operator.Recovers(at: 1);
 
-        // The restarted member connects outbound. Status must not treat it as reachable based on probes of its previous process.
+        // Restart member 1 behind the firewall. It rejoins through its own outbound connections, but status must still report that the
+        // others cannot connect to it, even though their probes succeeded before the restart.
         await _operator[1].Stop();
         drops = true;
         await _operator[1].Start();
@@ -386,14 +400,18 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at, "same lines");
     }
 
-    /// <summary>A member that rejects a certificate also resets connections, so advice to start it would be wrong.</summary>
+    /// <summary>
+    /// A connection reset can come from a running member that rejects the caller's certificate. Status must therefore report a failed
+    /// handshake, instead of advising the operator to start the member.
+    /// </summary>
     [Fact]
     public async Task A_server_that_resets_each_connection_is_reported_as_running()
     {
         var cancel = TestContext.Current.CancellationToken;
         await _operator[1].Stop();
         using var listener = new TcpListener(IPEndPoint.Parse(_operator[1].Address[.._operator[1].Address.LastIndexOf(':')]));
-        // A child process of another test has a copy of the closed socket until it has executed its program.
+        // Retry until the port is free. A process forked by a concurrent test holds a copy of the stopped server's socket until it calls
+        // exec.
         await _operator.Until(() => Task.FromResult(Record.Exception(listener.Start) is null));
         var reported = _operator.Finds(at: 3, "handshake-failed", member: 1);
         while (listener.AcceptSocketAsync(cancel).AsTask() is var next && await Task.WhenAny(reported, next) != reported)
@@ -442,7 +460,10 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1, "empty", "replace");
     }
 
-    /// <summary>In the copy's configuration, server.2 has an address that belongs to a different machine.</summary>
+    /// <summary>
+    /// Machine 3 gets member 2's data and myid. The server can detect the mistake, because the address in the server.2 line does not belong
+    /// to this machine.
+    /// </summary>
     [Fact]
     public async Task A_copy_of_a_stopped_members_data_and_myid_does_not_start_on_the_wrong_machine()
     {

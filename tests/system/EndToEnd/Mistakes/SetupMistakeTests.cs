@@ -4,7 +4,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes before the first start. Following Quorate's advice leads to a healthy cluster.</summary>
+/// <summary>Tests mistakes made while setting up a new cluster. Following Quorate's advice must lead to a healthy cluster.</summary>
 [Slow]
 public sealed class SetupMistakeTests : IAsyncDisposable
 {

@@ -4,7 +4,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>Mistakes that need no ensemble.</summary>
+/// <summary>Tests operator mistakes that can be reproduced with a single server.</summary>
 [Slow]
 public sealed class SingleServerMistakeTests : IDisposable
 {
@@ -72,7 +72,8 @@ public sealed class SingleServerMistakeTests : IDisposable
         var config = _folder.Write(
             "zoo.cfg", $"dataDir={_folder["data"]}\nclientPort={ServerProcess.FreePort()}\nclientPortAddress=127.0.0.1\ninitLimit=5\n");
         using var server = new CommandProcess("serve", config);
-        while (server.Output.Length == 0)   // the note about initLimit is the first output during startup
+        // Wait until startup has begun. The config sets initLimit because the server logs a note about it first.
+        while (server.Output.Length == 0)
             await Task.Delay(1, TestContext.Current.CancellationToken);
         server.Signal(Signals.Terminate);
         Assert.Equal(0, await server.Exit(TestContext.Current.CancellationToken));

@@ -3,7 +3,10 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Mistakes;
 
-/// <summary>A problem with a key or secret file is fixed by a config change, which takes effect only after a restart.</summary>
+/// <summary>
+/// Tests problems with key or secret files that are fixed by editing zoo.cfg. The fix needs a restart, so <c>quorate status --changing
+/// zoo.cfg</c> must allow that restart even though the running server still has the problem.
+/// </summary>
 [Slow]
 public sealed class SupersededFileTests : IAsyncLifetime
 {

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// A session whose client has disappeared. After each start of the server, it stays open for its timeout, with its ephemeral znode. Then
-/// both are deleted.
+/// A session whose client disconnected without closing it. After each server restart, the session and its ephemeral znode must survive for
+/// a full session timeout, and must then be removed.
 /// </summary>
 internal sealed class AbandonedSession
 {
@@ -28,7 +28,9 @@ internal sealed class AbandonedSession
         return new(path, client);
     }
 
-    /// <summary>Records the uptime of the server. After the session timeout, the session may have ended at any time.</summary>
+    /// <summary>
+    /// Records how long the server has been running. Once that reaches the session timeout, the session is allowed to have expired.
+    /// </summary>
     public void RecordUptime(TimeSpan time) => _isDue |= time >= _timeout;
 
     /// <summary>Asserts that the session and its znode exist if the server has run for less than the session timeout.</summary>

@@ -7,14 +7,15 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Each alert in hosts/deploy fires in a real Prometheus when a real server has the matching fault.</summary>
+/// <summary>Tests that each alert rule in hosts/deploy fires in a real Prometheus when a real server has the matching fault.</summary>
 [Slow]
 public sealed partial class AlertTests
 {
     private const int Descriptors = 640;
 
     /// <summary>
-    /// An LD_PRELOAD library that slows flushes by delaying pwrite. The server binds fdatasync directly to libc, bypassing a preload.
+    /// The C source of an LD_PRELOAD library that simulates slow flushes by delaying pwrite. It cannot delay fdatasync, because the server
+    /// calls that directly in libc, bypassing LD_PRELOAD.
     /// </summary>
     private const string SlowFlushes = """
         #include <sys/syscall.h>
@@ -32,7 +33,9 @@ public sealed partial class AlertTests
         "QuorateVoterMissing", "QuorateStateNearLimit", "QuorateClientsNearLimit", "QuorateClientsNeedAllMembers", "QuorateDiskReplaced",
     ];
 
-    /// <summary>The shipped alert rules, with their "for" durations set to zero.</summary>
+    /// <summary>
+    /// The production alert rules from hosts/deploy, with their "for" durations set to zero so that alerts fire immediately.
+    /// </summary>
     private static readonly string Rules = Duration().Replace(
         File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts", "deploy", "prometheus-alerts.yml")), "for: 0s");
 
@@ -50,7 +53,8 @@ public sealed partial class AlertTests
         await trio.Until(async () => (await prometheus.Query("election_time_count > 0", cancel)).Count == 3, "all members report", cancel);
         await trio.Until(async () => !await Fires("Quorate.*"), "no alert fires", cancel);
 
-        for (var moves = 0; moves < 6; moves++)   // more than needed: a member may miss a short term
+        // Cause more elections than the alert needs, because a member may not notice a very short term.
+        for (var moves = 0; moves < 6; moves++)
             await MoveLeadership(trio);
         await Expect("QuorateFrequentElections");
 
@@ -128,7 +132,7 @@ public sealed partial class AlertTests
         await trio.Until(
             async () =>
             {
-                await Task.WhenAll(clients.Select(client => client.Exists("/", cancel)));   // keeps the sessions
+                await Task.WhenAll(clients.Select(client => client.Exists("/", cancel)));   // keeps the sessions from expiring
                 var firing = (await prometheus.Query("ALERTS", cancel)).Select(static alert => alert["alertname"]);
                 if (alerts.Except(firing).Any())
                     return false;
@@ -174,8 +178,8 @@ public sealed partial class AlertTests
                 Assert.True(waited.Elapsed.TotalSeconds < 120, $"These did not fire: {string.Join(", ", silent)}\n{server.Output}");
                 await client.Create("/n", [], flags: 2, cancel);
                 silent.ExceptWith((await prometheus.Query("ALERTS", cancel)).Select(static alert => alert["alertname"]));
-                // A connection flood exhausts the descriptors and causes rejections. It runs last and pauses periodically: Prometheus
-                // needs a new connection after a scrape that has timed out.
+                // The last two alerts need a connection flood that exhausts the server's file descriptors. Flood only after all other
+                // alerts have fired, and pause regularly, so that Prometheus can reconnect after a scrape has timed out.
                 var floods = silent.IsSubsetOf(["QuorateDescriptors", "QuorateRejectsConnections"]) && waited.Elapsed.Seconds % 15 < 12;
                 if (!floods)
                     idle.ForEach(static socket => socket.Dispose());
@@ -195,7 +199,10 @@ public sealed partial class AlertTests
         }
     }
 
-    /// <summary>Does what quorate leader move does, without the cost of a process.</summary>
+    /// <summary>
+    /// Transfers leadership to another member. It talks to the control socket directly, which is faster than starting <c>quorate leader
+    /// move</c>.
+    /// </summary>
     private static async Task MoveLeadership(Trio trio)
     {
         var leader = await trio.Leader(Cancel);

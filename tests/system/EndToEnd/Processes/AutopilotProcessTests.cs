@@ -2,7 +2,10 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>TLS servers with autopilot, managed like StatefulSet pods: membership changes only through their members files.</summary>
+/// <summary>
+/// Tests the autopilot with real server processes that use peer TLS. As in a Kubernetes StatefulSet, membership is changed only by editing
+/// the file that lists the desired members (<c>dynamicConfigFile</c>).
+/// </summary>
 [Slow]
 public sealed class AutopilotProcessTests : IAsyncDisposable
 {
@@ -66,7 +69,8 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         await Scale(2);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--dir", _servers[0].Data)).Code);
 
-        // Its replacement is not running, so server 2 remains a voter and is needed for a quorum.
+        // Replace server 2 with server 3 in the members file. Server 3 is not running, so server 2 remains a voter and is needed for a
+        // quorum. It must be able to restart without its server line, and even without its myid.
         WriteFiles(_lines[0], _lines[2]);
         await RestartSecond();
         File.Delete(Path.Combine(_servers[1].Data, "myid"));
@@ -129,7 +133,9 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
             await server.Terminate(Cancel);
     }
 
-    /// <summary>Starts all servers with a file of members, and waits until the cluster is healthy.</summary>
+    /// <summary>
+    /// Writes the given lines to every server's members file, starts all servers, and waits until the cluster is healthy.
+    /// </summary>
     private async Task StartAll(string[] file)
     {
         WriteFiles(file);
@@ -177,7 +183,10 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         Assert.Contains(_files["members-1"], errors, StringComparison.Ordinal);
     }
 
-    /// <summary>Scales the cluster. Servers are stopped or started before the existing ones see the new members file.</summary>
+    /// <summary>
+    /// Scales the cluster to the given number of members. Surplus servers are stopped, and new ones started, before the existing servers'
+    /// members files are updated.
+    /// </summary>
     private async Task Scale(int members)
     {
         foreach (var server in _servers.Skip(members))

@@ -6,8 +6,9 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Three third-party clients in a script. They know all members, and each starts on a different one. They write and read, each in one
-/// session, until the test ends them. Then they report how often they were disconnected, and this class knows the expected number.
+/// Runs a script with three third-party clients that keep reading and writing while a test disrupts the cluster. Each client has one
+/// session, starts on a different member, and can fail over to the others. At the end, each reports how often it was disconnected, which
+/// must equal the count that the test expects.
 /// </summary>
 internal sealed partial class BackgroundClients
 {
@@ -41,11 +42,11 @@ internal sealed partial class BackgroundClients
         return background;
     }
 
-    /// <summary>Returns the numbers of the clients that are connected to a member.</summary>
+    /// <summary>Returns the indexes (0 to 2) of the clients that are connected to the given member.</summary>
     public async Task<int[]> At(ServerProcess member, CancellationToken cancel)
     {
         string? listing = null;
-        // If the member serves clients, the list always contains the connection that asks for it.
+        // Retry until the member is serving. Its "cons" output then lists at least the connection that sent the command.
         await _trio.Until(
             async () => (listing = await member.Word("cons", cancel))?.Contains('[', StringComparison.Ordinal) == true,
             "connections are listed", cancel);
@@ -55,21 +56,24 @@ internal sealed partial class BackgroundClients
         return [.. Enumerable.Range(0, Clients).Where(i => connected.Contains(_sessions[i]))];
     }
 
-    /// <summary>Expects that each client of a member will be disconnected once.</summary>
+    /// <summary>Records that each client now connected to the given member is expected to be disconnected one more time.</summary>
     public async Task ExpectEnd(ServerProcess member, CancellationToken cancel)
     {
         foreach (var i in await At(member, cancel))
             _expected[i]++;
     }
 
-    /// <summary>Waits until each client has further acknowledged writes.</summary>
+    /// <summary>Waits until every client has completed a few more writes.</summary>
     public Task WaitForAll(CancellationToken cancel) => WaitForProgress([], _trio.Members, cancel);
 
-    /// <summary>Waits until each client has further acknowledged writes, except those of an isolated member.</summary>
+    /// <summary>
+    /// Waits until the clients have completed a few more writes. Skips the clients in <paramref name="waiting"/>, which are connected to
+    /// the isolated member <paramref name="lonely"/>.
+    /// </summary>
     public async Task WaitForOthers(int[] waiting, ServerProcess lonely, CancellationToken cancel) =>
         await WaitForProgress(waiting, _trio.Others(lonely), cancel);
 
-    /// <summary>Ends the script and checks its report.</summary>
+    /// <summary>Stops the script, and asserts that each client was disconnected exactly as often as expected.</summary>
     public async Task End(CancellationToken cancel)
     {
         using (var client = await RawClient.Connect(_trio.Members[0], Timeout, cancel))

@@ -6,7 +6,10 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A client that tries the servers of a list in order until a write is acknowledged.</summary>
+/// <summary>
+/// A client library whose time to find a working server is measured. It tries the servers in its connection string in order until a write
+/// is acknowledged.
+/// </summary>
 /// <param name="Name">The language or library of the client.</param>
 /// <param name="Serve">
 /// Runs the client once, with the list of servers and a session timeout. Returns the time from its first attempt to the acknowledged
@@ -65,7 +68,9 @@ internal sealed partial record ClientUnderTest(string Name, Func<string, TimeSpa
         return Stopwatch.GetElapsedTime(began);
     }
 
-    /// <summary>Returns a seed with which the .NET client, whose order is random, tries the first server first.</summary>
+    /// <summary>
+    /// The .NET client tries servers in random order. Returns a seed that makes it begin with the first server in the connection string.
+    /// </summary>
     private static ulong SeedThatBeginsWithTheFirst()
     {
         var effects = new ClientEffects();

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A member's files are corrupted while it is down, or it cannot read them.</summary>
+/// <summary>
+/// Tests startup and recovery when a server's data files were corrupted or lost while it was down, or when it lacks the resources to load
+/// them.
+/// </summary>
 [Slow]
 public sealed class CorruptFolderTests
 {
@@ -79,7 +82,8 @@ public sealed class CorruptFolderTests
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
-        foreach (var name in (string[])["/kept", "/lost"])   // each start begins a segment
+        // Each server start opens a new journal segment, so the two znodes end up in different segments.
+        foreach (var name in (string[])["/kept", "/lost"])
         {
             await server.Start(cancel);
             using var client = await RawClient.Connect(server.Port, 60_000, cancel);
@@ -110,7 +114,7 @@ public sealed class CorruptFolderTests
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         await server.Start(cancel);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--server", server.Endpoint)).Code);
-        Assert.Equal(0, await server.Terminate(cancel));   // writes a snapshot
+        Assert.Equal(0, await server.Terminate(cancel));   // a clean shutdown writes a snapshot
         foreach (var file in Directory.GetFiles(server.Data, "journal-*").Append(Path.Combine(server.Data, "tailmark")))
             File.Delete(file);
         Assert.Contains("The tail mark is missing", (await QuorateProcess.Run(cancel, "serve", server.Config)).Errors);

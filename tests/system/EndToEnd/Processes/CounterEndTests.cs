@@ -2,7 +2,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>The client with imported znodes whose version counters have wrapped around or reached their maximum.</summary>
+/// <summary>Tests the client on imported znodes whose version counters have wrapped around or reached their maximum.</summary>
 public sealed class CounterEndTests
 {
     [Fact(Timeout = 300_000)]

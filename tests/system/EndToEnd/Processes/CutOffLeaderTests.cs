@@ -1,8 +1,9 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Leaders whose network connection is cut while they work. They stop before the next leader starts, although the network is still down,
-/// and become candidates again when it is back. One runs in this process; the other is tests/programs/candidate in a separate process.
+/// Tests the election recipe when the leading application loses its network connection. Without hearing from the server, it must stop
+/// working before its successor starts, and it must rejoin the election after reconnecting. One test runs the application in this process;
+/// the other runs tests/programs/candidate as a separate process.
 /// </summary>
 [Slow]
 public sealed class CutOffLeaderTests : IAsyncLifetime
@@ -37,7 +38,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
         };
         var othersRunning = second.Run(_server.Endpoint, othersEnding.Token);
 
-        // Holds the batch until the connection is lost, so that the next write finds no connection.
+        // Block the leader's current batch of work until the connection is cut, so that its next write is issued while disconnected.
         first.Batch = () => Until(() => first.Client!.State == SessionState.Suspended);
         await Until(() => first.IsInBatch);
         wire.Cut();
@@ -82,7 +83,10 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
             await Task.Delay(10, timeout.Token);
     }
 
-    /// <summary>A program that works whenever it leads, in any number of sessions. The test can end it and count its batches.</summary>
+    /// <summary>
+    /// A sample application that processes batches of work while it is the elected leader, and rejoins the election after losing its
+    /// leadership or session. Tests can control and count its batches.
+    /// </summary>
     private sealed class BatchProgram
     {
         public Func<Task> Batch { get; set; } = static () => Task.CompletedTask;

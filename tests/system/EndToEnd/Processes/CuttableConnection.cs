@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// A connection between two members that the test can interrupt, like an unplugged cable: the connections stay open, no data pass, and
-/// neither side is notified. Afterwards the data that were in transit are delivered.
+/// A TCP proxy that a test can cut, like unplugging a cable: the connections stay open, no data passes, and neither side is notified. Data
+/// that was in flight is delivered once the proxy is healed.
 /// </summary>
 internal sealed class CuttableConnection : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class CuttableConnection : IDisposable
     private readonly int _to;
     private volatile TaskCompletionSource _whole = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="to">The port of the destination.</param>
+    /// <param name="to">The loopback port to which the proxy forwards connections.</param>
     public CuttableConnection(int to)
     {
         _to = to;
@@ -30,13 +30,16 @@ internal sealed class CuttableConnection : IDisposable
         _ = Accept();
     }
 
-    /// <summary>The port to connect to.</summary>
+    /// <summary>The port on which the proxy listens.</summary>
     public int Port { get; }
 
-    /// <summary>Selects the link whose cut and loss state applies to an accepted socket; null to always use this link.</summary>
+    /// <summary>
+    /// An optional callback that assigns each accepted socket to a proxy. Cutting that proxy, or making it lossy, then affects the socket,
+    /// so callers that share one listening port can be cut separately. If null, this proxy controls all of its sockets.
+    /// </summary>
     public Func<Socket, Task<CuttableConnection>>? Route { get; init; }
 
-    /// <summary>Whether some of the data is held back, as if TCP had to retransmit it.</summary>
+    /// <summary>Whether to simulate packet loss by occasionally delaying data, as a TCP retransmission would.</summary>
     public bool IsLossy { get; set; }
 
     /// <summary>Stops the traffic.</summary>
@@ -87,7 +90,7 @@ internal sealed class CuttableConnection : IDisposable
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
-                // No server listens there. The caller notices the end of its connection.
+                // Nothing is listening on the destination port. The caller finds out when its connection to the proxy is closed.
             }
         }
     }
@@ -106,7 +109,7 @@ internal sealed class CuttableConnection : IDisposable
                 for (var sent = 0; sent < received;)
                     sent += await to.SendAsync(buffer.AsMemory(sent, received - sent));
             }
-            await _whole.Task;   // a cut also delays the close
+            await _whole.Task;   // While the link is cut, the other side must not see the connection close either.
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {

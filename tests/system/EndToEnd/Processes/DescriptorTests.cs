@@ -5,7 +5,7 @@ using System.Net.Sockets;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>The server reserves file descriptors for its journal, so connections cannot use all of them.</summary>
+/// <summary>Tests that the server reserves file descriptors for its journal, so that connections cannot use them all up.</summary>
 [Slow]
 public sealed class DescriptorTests
 {
@@ -46,7 +46,7 @@ public sealed class DescriptorTests
                 }
                 catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionReset)
                 {
-                    // The server has refused the connection before the call returned.
+                    // The server rejected the connection so quickly that ConnectAsync already saw the reset.
                 }
             }
             var refusal = $"the process is limited to {Descriptors} files and connections, and the last {reserved} are reserved for files "
@@ -68,7 +68,10 @@ public sealed class DescriptorTests
         Assert.Equal(0, await server.Terminate(cancel));
     }
 
-    /// <summary>The connections queue up during SIGSTOP, so the server accepts them in one burst.</summary>
+    /// <summary>
+    /// The test opens the connections while the server is suspended with SIGSTOP. They wait in the listen backlog, so the server accepts
+    /// them in one burst when it resumes.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task A_connection_burst_on_the_HTTP_port_does_not_crash_the_server()
     {
@@ -88,7 +91,7 @@ public sealed class DescriptorTests
         server.Signal(Signals.Continue);
         try
         {
-            // The newest connections stay open, and have evicted the older ones.
+            // The server must have closed older connections to make room, and must still answer on the newest one.
             await burst[^1].GetStream().WriteAsync("GET /livez HTTP/1.0\r\n\r\n"u8.ToArray(), cancel);
             Assert.Equal(1, await burst[^1].Client.ReceiveAsync(new byte[1], cancel));
             Assert.True(burst[^20].Client.Poll(TimeSpan.FromSeconds(60), SelectMode.SelectRead));
@@ -124,7 +127,8 @@ public sealed class DescriptorTests
         Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>(Settings) { ["quorate.reservedDescriptors"] = "436" });
-        server.Program = QuorateProcess.CommandFile();   // its open assemblies take the remaining 64 descriptors
+        // Use the managed build, not the native one: its open assembly files use up the 64 descriptors that are not reserved.
+        server.Program = QuorateProcess.CommandFile();
         await server.Start(cancel);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "status", "--dir", server.Config)).Item1);
         await Limit(server, 500, cancel);
@@ -133,7 +137,10 @@ public sealed class DescriptorTests
         Assert.Matches("clients-rejected: .*LimitNOFILE", output);
     }
 
-    /// <summary>Connects again while the server refuses. It releases the descriptors of closed connections a little later.</summary>
+    /// <summary>
+    /// Retries until the server accepts a connection. It keeps rejecting them for a moment, until it has released the file descriptors of
+    /// the connections that were just closed.
+    /// </summary>
     private static async Task<RawClient> ConnectWhenAccepted(ServerProcess server, CancellationToken cancel)
     {
         for (var waited = Stopwatch.StartNew(); ; await Task.Delay(20, cancel))
@@ -149,7 +156,7 @@ public sealed class DescriptorTests
         }
     }
 
-    /// <summary>Writes more than two segments of the journal.</summary>
+    /// <summary>Writes enough data to fill more than two journal segments, so that the server has to open new files.</summary>
     private static async Task WriteSegments(RawClient client, string path, CancellationToken cancel)
     {
         Assert.Equal(0, (await client.Create(path, [], 0, cancel)).Error);

@@ -3,7 +3,10 @@ using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A server stops when its disk is full, and says so. Once there is space again, all acknowledged writes are there.</summary>
+/// <summary>
+/// Tests that a server exits with a clear error when its disk is full, and that it has lost no acknowledged write when it is restarted with
+/// free space.
+/// </summary>
 [Slow]
 public sealed class DiskFullTests
 {
@@ -52,7 +55,7 @@ public sealed class DiskFullTests
         Assert.Contains("problems  none", (await QuorateProcess.Run(cancel, "status", server.Data)).Output);
     }
 
-    /// <summary>The backup's snapshot cannot be created, because a symlink loop occupies its file name.</summary>
+    /// <summary>To make the snapshot for a backup fail, the test puts a symlink loop where the snapshot file will be created.</summary>
     [Fact(Timeout = 300_000)]
     public async Task The_status_reports_a_disk_that_refuses_all_writes_after_a_failed_snapshot()
     {
@@ -149,7 +152,7 @@ public sealed class DiskFullTests
         try
         {
             server.Launch();
-            // The first write that fails determines whether the server ends before or after it serves clients.
+            // Either exit code is correct. Depending on which write fails first, the server exits during startup or just after it.
             Assert.InRange(await server.Ended(cancel), Refused, Failed);
             Assert.Contains("Free some space", server.Output, StringComparison.Ordinal);
             Assert.True(await Mounts("-o", "remount,size=64m", server.Data));
@@ -201,7 +204,7 @@ public sealed class DiskFullTests
         }
         catch (IOException)
         {
-            // The device is full.
+            // Expected: the server has exited because its disk is full.
         }
     }
 

@@ -2,11 +2,17 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Other tests, repeated as on a machine that has only .NET 11. The programs that they start run on that runtime too.</summary>
+/// <summary>
+/// Reruns selected tests on the .NET 11 runtime, as on a machine that has no other version. The processes that those tests start also run
+/// on .NET 11.
+/// </summary>
 [Slow]
 public sealed class Dotnet11Tests
 {
-    /// <summary>The first two cases depend on runtime internals. The third starts a server and runs commands against it.</summary>
+    /// <summary>
+    /// StarvedPoolTests and LeaseTokenTests are included because they depend on runtime internals, which may change between versions. The
+    /// DataCommandTests case covers starting a server and running commands against it.
+    /// </summary>
     [Theory]
     [InlineData("*.StarvedPoolTests.*")]
     [InlineData("*.LeaseTokenTests.*")]

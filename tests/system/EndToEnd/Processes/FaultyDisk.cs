@@ -4,12 +4,12 @@ using System.Globalization;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// A block device for the data folder of a server. The test can make it fail, hang or lose power. It consists of ext4 on a loop device, on
-/// a file of nbdfuse, on an nbdkit server that injects the errors. So the server sees errors of the real Linux kernel.
+/// A block device for a server's data directory, which a test can make fail, hang or lose power. An nbdkit server injects the faults,
+/// nbdfuse exposes it as a file, and that file is loop-mounted as ext4. The server therefore gets its errors from the real Linux kernel.
 /// </summary>
 /// <remarks>
-/// Other tests create network namespaces, which copy all mounts. A copy would keep the file system in use after it is unmounted here.
-/// Below a shared mount, the copies are unmounted as well.
+/// Other tests create namespaces that inherit a copy of every mount, and such a copy would keep the file system in use after it is
+/// unmounted here. So the device is mounted under a shared mount, which propagates the unmount to the copies.
 /// </remarks>
 internal sealed class FaultyDisk : IAsyncDisposable
 {
@@ -29,10 +29,11 @@ internal sealed class FaultyDisk : IAsyncDisposable
     private string Window => Path.Combine(_folder.FullName, "window");
 
     /// <summary>
-    /// Mounts a device at the data folder of a stopped server and copies the files to it. Skips the test if that is not possible.
+    /// Moves the data directory of the given stopped server onto a new faulty device. Skips the test if devices cannot be mounted on this
+    /// machine.
     /// </summary>
     /// <param name="server">The server. It is killed before the device is removed.</param>
-    /// <param name="delay">The duration of each write, in nbdkit's notation.</param>
+    /// <param name="delay">The delay added to each write, in nbdkit's notation, such as "20ms".</param>
     public static async Task<FaultyDisk> Below(ServerProcess server, string delay = "0")
     {
         var (disk, problem) = await TryBelow(server, delay);
@@ -40,7 +41,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
         return disk!;
     }
 
-    /// <summary>Mounts a device like <see cref="Below"/>, or returns why that is not permitted.</summary>
+    /// <summary>Like <see cref="Below"/>, but if the device cannot be mounted, returns the reason instead of skipping the test.</summary>
     public static async Task<(FaultyDisk? Disk, string? Problem)> TryBelow(ServerProcess server, string delay = "0", int mebibytes = 64)
     {
         if (!OperatingSystem.IsLinux() || Environment.UserName != "root")
@@ -53,10 +54,10 @@ internal sealed class FaultyDisk : IAsyncDisposable
         return (null, problem);
     }
 
-    /// <summary>Makes all writes to the device fail, and so all flushes of the file system.</summary>
+    /// <summary>Makes every write to the device fail with EIO, which also makes every flush fail.</summary>
     public void FailWrites() => File.WriteAllText(Switch, "");
 
-    /// <summary>Ends the errors.</summary>
+    /// <summary>Makes writes to the device succeed again.</summary>
     public void Heal() => File.Delete(Switch);
 
     /// <summary>Makes the device hang.</summary>
@@ -65,10 +66,12 @@ internal sealed class FaultyDisk : IAsyncDisposable
     /// <summary>Resumes the device, including its pending requests.</summary>
     public void EndHang() => Signal(Signals.Continue);
 
-    /// <summary>Cuts the power: all data that were not flushed are lost. For the server, the device has disappeared.</summary>
+    /// <summary>
+    /// Simulates a power loss by shutting down the file system. Unflushed data is lost, and the server's further I/O fails.
+    /// </summary>
     public async Task LosePower() => Assert.Null(await Run("xfs_io", "-x", "-c", "shutdown", MountPoint));
 
-    /// <summary>Whether the file system has become read-only, because the device rejected writes to its journal.</summary>
+    /// <summary>Whether ext4 has switched to read-only, as it does when a write to its own journal fails.</summary>
     public bool IsReadOnly
     {
         get
@@ -86,12 +89,12 @@ internal sealed class FaultyDisk : IAsyncDisposable
         }
     }
 
-    /// <summary>Simulates a restart of the computer: the page cache is lost. The server must have stopped.</summary>
+    /// <summary>Simulates a reboot by remounting the file system, which drops its page cache. The server must be stopped first.</summary>
     public async Task Reboot()
     {
         Assert.Null(await Unmount(MountPoint));
-        // A container may have a private copy of the mount. The next mount would then continue the old file system, with its cache and its
-        // errors. Deleting the mount point removes such copies.
+        // Another mount namespace may still hold a private copy of the mount. Mounting again would then reuse the old file system instance,
+        // with its page cache and error state. Deleting the mount point detaches such copies.
         Directory.Delete(MountPoint);
         Directory.CreateDirectory(MountPoint);
         Assert.Null(await Mount());
@@ -100,14 +103,14 @@ internal sealed class FaultyDisk : IAsyncDisposable
     /// <summary>Fills the device.</summary>
     public async Task Fill()
     {
-        // Leaves less than a segment of the journal, plus space for metadata of the file system.
+        // Leave 1 MiB free, which is enough for file system metadata but too little for a new journal segment.
         var room = new DriveInfo(_server.Data).AvailableFreeSpace - (1 << 20);
-        // A server that is writing may use some of the free space first.
+        // fallocate may run out of space if the server has written in the meantime. The disk is full either way.
         if (await Run("fallocate", "-l", room.ToString(CultureInfo.InvariantCulture), Ballast) is { } problem)
             Assert.Contains("No space left", problem, StringComparison.Ordinal);
     }
 
-    /// <summary>Frees the space again.</summary>
+    /// <summary>Frees the space that <c>Fill</c> used up.</summary>
     public void Empty() => File.Delete(Ballast);
 
     private string Ballast => Path.Combine(_server.Data, "ballast");
@@ -159,9 +162,9 @@ internal sealed class FaultyDisk : IAsyncDisposable
         return null;
     }
 
-    // The file system writes its own journal only with a flush, and not every five seconds. If such a write failed, the file system would
-    // become read-only, and a server could not start on it right after a failed flush.
-    // The loop device must not use the page cache, which would return the data of failed writes as if the device had stored them.
+    // commit=600 stops ext4 from committing its own journal every five seconds. If such a commit hit an injected error, the file system
+    // would become read-only, and the test could not restart the server on the same mount.
+    // Direct I/O makes the loop device bypass the page cache, which would return the data of failed writes as if it had been stored.
     private async Task<string?> Mount() =>
         await Run("mount", "-o", "loop,commit=600", Path.Combine(Window, "disk"), MountPoint)
         ?? await Run("losetup", "--direct-io=on", DeviceAt(MountPoint)!);
@@ -182,7 +185,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
     /// <summary>Unmounts a folder. Returns null, or the error if it stays mounted.</summary>
     private static async Task<string?> Unmount(string path)
     {
-        // A process that was just killed may still use it.
+        // Retry, because a process that was just killed may still have files open on the mount.
         for (var waited = Stopwatch.StartNew(); DeviceAt(path) is not null; await Task.Delay(50))
             if (await Run("umount", path) is { } problem && waited.Elapsed > TestTimeout)
                 return problem;
@@ -200,7 +203,8 @@ internal sealed class FaultyDisk : IAsyncDisposable
 
     private async Task<Process> Begin(string tool, params string[] arguments)
     {
-        // --exit-with-parent tracks the thread that started the tool. Pool threads exit when idle, so this needs a dedicated thread.
+        // With --exit-with-parent, nbdkit exits when the thread that started it exits. Idle pool threads do exit, so start the tool from a
+        // dedicated thread that lives as long as the disk.
         var starting = new Task<Process>(
             () => Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!,
             TaskCreationOptions.RunContinuationsAsynchronously);

@@ -3,9 +3,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>
-/// Servers with a device that fails, hangs, is slow or full, or loses power. All acknowledged writes must be there afterwards.
-/// </summary>
+/// <summary>Tests servers whose disk fails, hangs, is slow, fills up or loses power. No acknowledged write may be lost.</summary>
 [Slow]
 public sealed class FaultyDiskTests
 {
@@ -21,10 +19,12 @@ public sealed class FaultyDiskTests
     };
 
     /// <summary>
-    /// After a failed write, Linux still shows the lost data to all processes, as if they were on the disk. So the test first starts the
-    /// server with the same mount. All writes that it acknowledges then must also survive a power cut.
+    /// After a failed flush, Linux keeps serving the unwritten data from the page cache as if it were on disk. The test restarts the server
+    /// without remounting, so that it is exposed to this data. Every write that it acknowledges afterwards must still survive a power loss.
     /// </summary>
-    /// <param name="bytes">The size of the write that fails. A small write replaces zeros, and a large one needs new blocks.</param>
+    /// <param name="bytes">
+    /// The size of the failing write. A small one overwrites the journal's zero padding, while a large one needs new disk blocks.
+    /// </param>
     [Theory(Timeout = 300_000)]
     [InlineData(0)]
     [InlineData(100_000)]
@@ -39,10 +39,11 @@ public sealed class FaultyDiskTests
         using var client = await RawClient.Connect(server.Port, Timeout, cancel);
         for (var i = 0; i < SegmentPadding.SmallWritesMin; i++)
             Assert.Equal(0, (await client.Create($"/{i}", [], 0, cancel)).Error);
-        // The file system is idle, so that the next write fails for its data and not for the file system's journal, which would make it
-        // read-only.
+        // Let the file system go idle, so that the injected error hits the server's data. If it hit ext4's own journal, the file system
+        // would become read-only.
         await Task.Delay(AtRest, cancel);
-        // The backup below reads this copy, since Linux may refuse to read a block whose write has failed.
+        // Copy the data directory now, as the source for the backup below. Once a write has failed, Linux may refuse to read that block of
+        // the original.
         using var copy = new TempFolder();
         Assert.Equal(0, (await Script.Run(new("cp", ["-a", server.Data, copy["data"]]), cancel)).Exit);
         disk.FailWrites();
@@ -66,7 +67,8 @@ public sealed class FaultyDiskTests
         }
         catch (InvalidOperationException) when (bytes > 0)
         {
-            // Some versions of Linux refuse to read new blocks whose first write has failed. The log must say what helps.
+            // Some Linux versions refuse to read a new block whose first write failed, so the restart can fail. The server's log must then
+            // advise remounting the file system.
             await server.Ended(cancel);
             Assert.Contains("unmount the file system and mount it again", server.Output, StringComparison.Ordinal);
             await disk.Reboot();
@@ -92,7 +94,7 @@ public sealed class FaultyDiskTests
         var start = new ProcessStartInfo("unshare", ["--mount", "sh", "-c", "echo ready; read line"]);
         (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
         using var container = Process.Start(start)!;
-        await using var input = container.StandardInput;   // closing stdin stops the container
+        await using var input = container.StandardInput;   // closing its stdin makes the shell exit
         Assert.Equal("ready", await container.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken));
         await disk.LosePower();
         await disk.Reboot();

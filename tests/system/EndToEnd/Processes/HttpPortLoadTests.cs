@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A server without HTTP ports does not load the HTTP stack, which saves startup time and memory.</summary>
+/// <summary>Tests that a server without HTTP ports does not load the HTTP stack, which saves startup time and memory.</summary>
 [Slow]
 public sealed class HttpPortLoadTests
 {
@@ -15,7 +15,8 @@ public sealed class HttpPortLoadTests
         {
             [isOpen ? "admin.serverPort" : "tickTime"] = $"{ServerProcess.FreePort()}",
         });
-        server.Program = QuorateProcess.CommandFile();   // a native program loads no assemblies
+        // Use the managed build, because the test looks for loaded assemblies and a native build has none.
+        server.Program = QuorateProcess.CommandFile();
         await server.Start(cancel);
         var loaded = await File.ReadAllTextAsync($"/proc/{server.Id}/maps", cancel);
         Assert.Equal(isOpen, loaded.Contains("Kestrel", StringComparison.Ordinal));

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>The HTTP port has no authentication, so it must not expose protected data.</summary>
+/// <summary>Tests that the HTTP port, which has no authentication, does not expose protected data.</summary>
 [Slow]
 public sealed class HttpPrivacyTests
 {
@@ -32,7 +32,10 @@ public sealed class HttpPrivacyTests
         }
     }
 
-    /// <summary>.NET searches the home directory for certificates on each TLS handshake, and access to it can hang.</summary>
+    /// <summary>
+    /// .NET searches the home directory for certificates on each TLS handshake, and that access can hang. The server therefore uses "/" as
+    /// its home directory.
+    /// </summary>
     [Fact]
     public async Task The_server_does_not_use_the_home_folder_of_its_user()
     {
@@ -92,7 +95,8 @@ public sealed class HttpPrivacyTests
             Limits = options.Limits with { ClientBytes = 128 << 20 },
         });
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
-        Assert.Equal(0, (await client.Create("/" + new string('<', 1_000_000), [], 0, Cancel)).Error);   // 6 bytes each in JSON
+        // JSON escapes each '<' as 6 bytes, so listing this znode produces a 6 MB response.
+        Assert.Equal(0, (await client.Create("/" + new string('<', 1_000_000), [], 0, Cancel)).Error);
         using var http = new HttpClient();
         using var unread = await http.GetAsync(
             new Uri($"http://127.0.0.1:{_port}/api/znode/"), HttpCompletionOption.ResponseHeadersRead, Cancel);

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A server with a missing or wrong dataLogDir does not start without its journal.</summary>
+/// <summary>Tests that a server refuses to start if a missing or wrong dataLogDir would leave it without its journal.</summary>
 [Slow]
 public sealed class JournalFolderTests
 {
@@ -13,14 +13,16 @@ public sealed class JournalFolderTests
         var (logs, moved, empty) = (folder["logs"], folder["moved"], folder["empty"]);
         await using var server = new QuorateProcess(new Dictionary<string, string>(ServerSettings.LongSessions) { ["dataLogDir"] = logs });
         await Write(server, "/before");
-        Assert.Equal(0, await server.Terminate(TestContext.Current.CancellationToken));   // leaves a snapshot without later writes
+        // A clean shutdown writes a snapshot. /late is created afterwards, so it exists only in the journal.
+        Assert.Equal(0, await server.Terminate(TestContext.Current.CancellationToken));
         await Write(server, "/late");
         await server.Kill();
 
         await IsRefused(server, server.Data, $"is in {logs}, not in {server.Data}");
         await IsRefused(server, empty, $"is in {logs}, not in {empty}");
         Directory.Move(logs, moved);
-        await IsRefused(server, logs, $"is no longer in {logs}");   // an empty folder, as if the device were not mounted
+        // The configured dataLogDir no longer holds the journal, as if its volume were not mounted.
+        await IsRefused(server, logs, $"is no longer in {logs}");
 
         Copy(moved, logs);
         server.Configure("dataLogDir", moved);
@@ -67,7 +69,8 @@ public sealed class JournalFolderTests
         await using var server = new QuorateProcess(new Dictionary<string, string> { ["dataLogDir"] = logs });
         await Write(server, "/a");
         await server.Kill();
-        File.Delete(Path.Combine(logs, "tailmark"));   // the segments alone must show what the directory is
+        // Delete the tail mark file, so that the commands must recognize a dataLogDir by its journal segments alone.
+        File.Delete(Path.Combine(logs, "tailmark"));
         string[][] commands =
         [
             ["inspect", logs], ["snapshot", logs, "--to", folder["backup"]], ["export", logs, "--to", folder["export"]],

@@ -23,7 +23,10 @@ public sealed class KillNineTests
         await KillAndVerify(server, Rounds, TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Checks the test itself with the real ZooKeeper. It starts slowly, so there are only a few rounds.</summary>
+    /// <summary>
+    /// Validates the kill -9 test itself by running it against the real ZooKeeper. It uses only a few rounds, because ZooKeeper is slow to
+    /// start.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task ZooKeeper_passes_the_same_test()
     {

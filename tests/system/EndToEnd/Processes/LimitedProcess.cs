@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A server with few file descriptors or little memory.</summary>
+/// <summary>A server process that runs with a limit on its file descriptors or its heap size.</summary>
 internal sealed class LimitedProcess(IReadOnlyDictionary<string, string> settings, int? descriptors = null, long? heap = null)
     : ServerProcess(settings)
 {
@@ -15,7 +15,8 @@ internal sealed class LimitedProcess(IReadOnlyDictionary<string, string> setting
             var start = new ProcessStartInfo(
                 "bash", ["-c", limit + "exec \"$@\"", "bash", .. QuorateProcess.Words, "serve", Config]);
             if (heap is { } bytes)
-                start.Environment["DOTNET_GCHeapHardLimit"] = bytes.ToString("x", CultureInfo.InvariantCulture);   // in hexadecimal
+                // The runtime parses this variable as hexadecimal.
+                start.Environment["DOTNET_GCHeapHardLimit"] = bytes.ToString("x", CultureInfo.InvariantCulture);
             return start;
         }
     }

@@ -2,7 +2,7 @@ using YamlDotNet.RepresentationModel;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Reads the manifests of hosts/deploy.</summary>
+/// <summary>Helpers for reading the YAML deployment manifests in hosts/deploy and for rendering the Helm chart.</summary>
 internal static class Manifest
 {
     public static readonly string Folder = Path.Combine(DotnetCommand.Root, "hosts", "deploy");
@@ -10,14 +10,14 @@ internal static class Manifest
     /// <summary>Reads the documents of a YAML file.</summary>
     public static IReadOnlyList<YamlNode> Read(string file) => Parse(File.ReadAllText(Path.Combine(Folder, file)));
 
-    /// <summary>Checks the Helm chart with these values, and returns the documents that it renders.</summary>
+    /// <summary>Lints the Helm chart with the given <c>--set</c> values, renders it, and returns the resulting YAML documents.</summary>
     public static async Task<IReadOnlyList<YamlNode>> Render(string release, string values, CancellationToken cancel)
     {
         await Helm(cancel, "lint", "--strict", "chart", "--set", values);
         return Parse(await Helm(cancel, "template", release, "chart", "--set", values));
     }
 
-    /// <summary>Runs a command of Helm in hosts/deploy, which must succeed. Returns its output.</summary>
+    /// <summary>Runs helm with the given arguments in hosts/deploy, asserts that it succeeds, and returns its output.</summary>
     public static async Task<string> Helm(CancellationToken cancel, params string[] arguments)
     {
         var (code, output) = await Script.Run(DotnetCommand.Of(Folder, Tools.NeedFromCondaForge("helm"), arguments), cancel);
@@ -25,13 +25,13 @@ internal static class Manifest
         return output;
     }
 
-    /// <summary>Returns the text at a path of keys.</summary>
+    /// <summary>Returns the YAML scalar found by following the given nested keys, such as "metadata", "name".</summary>
     public static string Text(this YamlNode node, params string[] path) => ((YamlScalarNode)node.At(path)).Value!;
 
-    /// <summary>Returns the items at a path of keys.</summary>
+    /// <summary>Returns the items of the YAML sequence found by following the given nested keys.</summary>
     public static IEnumerable<YamlNode> Nodes(this YamlNode node, params string[] path) => ((YamlSequenceNode)node.At(path)).Children;
 
-    /// <summary>Returns the documents of a text in YAML.</summary>
+    /// <summary>Parses multi-document YAML, and returns the root node of each document.</summary>
     public static IReadOnlyList<YamlNode> Parse(string text)
     {
         var stream = new YamlStream();

@@ -45,7 +45,10 @@ public sealed class ManifestTests
         Assert.Equal("test", hook.Text("metadata", "annotations", "helm.sh/hook"));
     }
 
-    /// <summary>tests/kubernetes cannot cover this, because its cluster has one node and does not enforce NetworkPolicy.</summary>
+    /// <summary>
+    /// Anti-affinity and NetworkPolicy are checked only in the rendered manifests, because the cluster used by tests/kubernetes has a
+    /// single node and does not enforce NetworkPolicy.
+    /// </summary>
     [Fact]
     public async Task The_chart_can_require_anti_affinity_and_restrict_the_peer_port_to_members()
     {

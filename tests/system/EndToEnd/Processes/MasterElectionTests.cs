@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Two copies of tests/programs/candidate with three members. The master is suspended (SIGSTOP) for longer than its session, and then
-/// continues.
+/// Tests leader election between two application processes (tests/programs/candidate) on a three-member cluster. The elected process is
+/// suspended with SIGSTOP until its session has expired, and is then resumed.
 /// </summary>
 [Slow]
 public sealed partial class MasterElectionTests
@@ -28,7 +28,8 @@ public sealed partial class MasterElectionTests
         await trio.Until(
             () => second.Output().Contains("waits to become master", StringComparison.Ordinal), "the second copy waits", cancel);
 
-        // Normally the first copy leads, but on a very slow machine the second may have taken over already.
+        // Find out which candidate is the master. It is normally the first, but on a very slow machine the second may have taken over
+        // already.
         var oldToken = await Token(client, cancel);
         var (old, next) = WritesUnder(oldToken, second) > 0 ? (second, first) : (first, second);
         old.Signal(Signals.Stop);
@@ -44,12 +45,13 @@ public sealed partial class MasterElectionTests
         old.Signal(Signals.Continue);
         await trio.Until(() => Ends().Count(old.Output()) > ends, "the copy that was stopped stops by itself", cancel);
         await trio.Until(() => Waits().Count(old.Output()) > waits, "it stands again", cancel);
-        // A guarded write from now on is applied after everything that the old master sent when it continued.
+        // Wait for a few more writes by the new master. They are ordered after anything that the old master sent when it resumed, so a
+        // stale write would have been applied by then.
         var ledger = (await client.GetDataAsync("/batch-ledger", cancel)).Stat.Version;
         await trio.Until(
             async () => (await client.GetDataAsync("/batch-ledger", cancel)).Stat.Version >= ledger + 3, "work goes on", cancel);
         Assert.True(await Token(client, cancel) >= newToken);
-        // One write may have been carried out before the suspension and answered afterwards.
+        // The old master may report one more write: it was committed before the suspension, but its reply was read afterwards.
         Assert.InRange(WritesUnder(oldToken, old), writtenBefore, writtenBefore + 1);
         await watching.CancelAsync();
         Assert.Equal([.. (await tokens).Order()], await tokens);
@@ -58,7 +60,7 @@ public sealed partial class MasterElectionTests
         await trio.Until(() => Offices().Count(old.Output()) > offices, "it is master again", cancel);
     }
 
-    /// <summary>Collects the fencing tokens written to the ledger, in order, until canceled.</summary>
+    /// <summary>Watches the /batch-ledger znode, and collects the fencing tokens written to it, in order, until canceled.</summary>
     private static async Task<List<long>> Tokens(QuorateSession client, CancellationToken until)
     {
         var tokens = new List<long>();
@@ -73,7 +75,7 @@ public sealed partial class MasterElectionTests
 
     private static int WritesUnder(long token, ElectionCopy copy) => Regex.Count(copy.Output(), $"wrote [0-9]+ with token {token}\\b");
 
-    /// <summary>Returns the token of the last write to the ledger.</summary>
+    /// <summary>Returns the fencing token of the master that last wrote the /batch-ledger znode.</summary>
     private static async Task<long> Token(QuorateSession client, CancellationToken cancel) =>
         TokenIn((await client.GetDataAsync("/batch-ledger", cancel)).Data);
 

@@ -4,7 +4,10 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>The links between members, usually three, numbered from 0. Each of them can be cut.</summary>
+/// <summary>
+/// The network links between the members of a test cluster, which a test can cut individually. Members are numbered from 0, and there are
+/// usually three.
+/// </summary>
 internal abstract class MemberLinks : IDisposable
 {
     public const int Members = 3;
@@ -12,10 +15,12 @@ internal abstract class MemberLinks : IDisposable
     /// <summary>Returns the address of a member.</summary>
     public virtual IPAddress AddressOf(int member) => IPAddress.Loopback;
 
-    /// <summary>Returns the network namespace of a member, or null for that of the test.</summary>
+    /// <summary>Returns the network namespace in which the given member runs, or null if it shares the test's namespace.</summary>
     public virtual string? NamespaceOf(int member) => null;
 
-    /// <summary>Returns the port that the caller must dial to reach a member.</summary>
+    /// <summary>
+    /// Returns the peer port to which the member <paramref name="caller"/> must connect to reach <paramref name="member"/>.
+    /// </summary>
     public abstract int PortOf(int member, int caller);
 
     /// <summary>Cuts the link between two members. Neither of them is notified.</summary>
@@ -29,7 +34,8 @@ internal abstract class MemberLinks : IDisposable
 
 /// <summary>Peer links that pass through TCP proxies in the test process.</summary>
 /// <remarks>
-/// The handshake identifies the caller. A port per caller would not, because a leaderless member also tries its peers' addresses.
+/// To cut a single link, a proxy must know which member is connecting, so it reads the member id from the peer handshake. Giving each
+/// caller its own proxy port would not be reliable, because a leaderless member also tries the addresses that its peers use.
 /// </remarks>
 internal sealed class ProxyLinks : MemberLinks
 {

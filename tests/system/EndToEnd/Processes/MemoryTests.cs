@@ -4,7 +4,9 @@ using System.Net.Sockets;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A server with little memory refuses more data and watches before it runs out of memory, also after a restart.</summary>
+/// <summary>
+/// Tests that a server with a small heap rejects further data and watches instead of running out of memory, even after a restart.
+/// </summary>
 [Slow]
 public sealed class MemoryTests
 {
@@ -31,7 +33,8 @@ public sealed class MemoryTests
                 else
                     Assert.Equal(QuotaExceeded, error);
         }
-        Assert.InRange(held.Count, 100, 108);   // 5/12 of the memory that the runtime leaves, less the reserve
+        // Each znode holds 1 MiB. The memory budget for znodes is 5/12 of the heap that remains after the runtime's share, minus a reserve.
+        Assert.InRange(held.Count, 100, 108);
         for (var round = 1; round <= 2; round++)
         {
             await server.Kill();
@@ -62,7 +65,8 @@ public sealed class MemoryTests
             {
                 var watch = new JuteBytes().Text(Path(round, i) + new string('x', Megabyte)).Int(0);
                 error = (await client.Call(AddWatch, watch, cancel)).Error;
-                await other.Exists("/a", cancel);   // on a slow machine, its session would expire meanwhile
+                // Keep the other client's session alive, since on a slow machine this loop outlasts its timeout.
+                await other.Exists("/a", cancel);
             }
             Assert.Equal((int)ErrorCode.SystemError, error);
             Assert.Equal(0, (await other.Watch("/a", cancel)).Error);
@@ -107,7 +111,7 @@ public sealed class MemoryTests
         Assert.Equal(0, await server.Terminate(cancel));
     }
 
-    /// <summary>Ignores that the server may have closed the connection.</summary>
+    /// <summary>Awaits a send, and ignores the error if the server has closed the connection.</summary>
     private static async Task Ignoring(Task<int> sending)
     {
         try

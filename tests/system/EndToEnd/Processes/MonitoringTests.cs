@@ -4,7 +4,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>The files of hosts/deploy with a real Prometheus.</summary>
+/// <summary>Tests the alert rules and the Grafana dashboard queries in hosts/deploy with a real Prometheus.</summary>
 [Slow]
 public sealed class MonitoringTests
 {
@@ -55,7 +55,7 @@ public sealed class MonitoringTests
                 return missing.Count == 0;
             },
             "each query of the dashboard finds something", Cancel);
-        // A member that answers too slowly on a busy machine counts as down until the next query.
+        // Wait instead of asserting: on a busy machine a scrape can time out, and the member then counts as down until the next scrape.
         await trio.Until(
             async () => (await prometheus.Query("ALERTS{alertstate=\"firing\"}", Cancel)).Count == 0,
             "no alert fires while all members run", Cancel);
@@ -94,7 +94,7 @@ public sealed class MonitoringTests
             "the last member says what is missing", Cancel);
     }
 
-    /// <summary>Returns all queries, with values instead of Grafana's variables.</summary>
+    /// <summary>Returns the PromQL queries of all Grafana dashboard panels, with Grafana's variables replaced by concrete values.</summary>
     private static async Task<List<string>> DashboardQueries()
     {
         using var dashboard = JsonDocument.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "grafana-dashboard.json"), Cancel));

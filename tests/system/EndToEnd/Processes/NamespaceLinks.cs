@@ -5,8 +5,8 @@ using System.Net;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Members in separate network namespaces, with a virtual cable between any two of them and one to the test. On a cut cable, packets are
-/// lost, and neither side is notified.
+/// Runs each member in its own network namespace, with a veth link to every other member and one to the test process. A cut link drops
+/// packets without notifying either side.
 /// </summary>
 internal sealed class NamespaceLinks : MemberLinks
 {
@@ -49,7 +49,10 @@ internal sealed class NamespaceLinks : MemberLinks
 
     public override void Heal(int one, int other) => Do(string.Join('\n', LinkUpCommands(one, other)));
 
-    /// <summary>Limits what a member sends to another, in kbit/s. Packets wait up to a second, and are lost beyond that.</summary>
+    /// <summary>
+    /// Limits the bandwidth from one member to another to <paramref name="rate"/> kbit/s. Packets that would be queued for more than a
+    /// second are dropped.
+    /// </summary>
     public void Throttle(int from, int to, int rate) =>
         Do($"tc -n {NamespaceOf(from)} qdisc replace dev to{to} root tbf rate {rate}kbit burst 1600 latency 1s");
 
@@ -72,8 +75,10 @@ internal sealed class NamespaceLinks : MemberLinks
             yield return $"ip -n {own} link set lo up";
             yield return $"ip -n {own} address add {Address(member)}/32 dev lo";
             yield return $"ip link add {_name}{member} type veth peer name test netns {own}";
-            // The test's end gets a local route and no address. A new address would make Chromium abort the requests of other tests.
-            yield return $"ip link set {_name}{member} addrgenmode none || true";   // fails without IPv6
+            // Give the test's end of the veth pair a local route instead of an IP address. Chromium treats a new address as a network
+            // change, and would abort the requests of concurrent browser tests.
+            // "|| true", because this command fails on a machine without IPv6.
+            yield return $"ip link set {_name}{member} addrgenmode none || true";
             yield return $"ip link set {_name}{member} up";
             yield return $"ip route append local {Address(_members)} dev {_name}{member}";
             yield return $"ip route add {Address(member)} dev {_name}{member} src {Address(_members)}";
@@ -95,7 +100,7 @@ internal sealed class NamespaceLinks : MemberLinks
         $"ip -n {NamespaceOf(one)} route replace {Address(other)} dev to{other} src {Address(one)}",
     ];
 
-    /// <summary>Returns the address of a member, or of the test for the number after the last member.</summary>
+    /// <summary>Returns the IP address of the given member. The index one past the last member stands for the test process.</summary>
     private string Address(int member) => string.Create(CultureInfo.InvariantCulture, $"{_network}.{member + 1}");
 
     private static void Do(string lines)

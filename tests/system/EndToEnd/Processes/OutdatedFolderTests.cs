@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A member's data folder is replaced by an older copy of itself.</summary>
+/// <summary>Tests that the cluster detects a member whose data directory was rolled back to an older copy.</summary>
 [Slow]
 public sealed class OutdatedFolderTests
 {

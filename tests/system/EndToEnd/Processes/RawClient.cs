@@ -37,7 +37,7 @@ internal sealed class RawClient : IDisposable
     public static Task<RawClient> Connect(ServerProcess server, int timeout, CancellationToken cancel) =>
         Connect(new IPEndPoint(server.Address, server.Port), timeout, session: 0, password: null, cancel);
 
-    /// <summary>Closes this connection, and resumes its session at a server.</summary>
+    /// <summary>Closes this connection, and returns a new client that resumes the session on the given server.</summary>
     public Task<RawClient> MoveTo(ServerProcess server, CancellationToken cancel)
     {
         Dispose();
@@ -76,7 +76,7 @@ internal sealed class RawClient : IDisposable
     public async Task<RawReply> Exists(string path, CancellationToken cancel) =>
         await Call(3, new JuteBytes().Text(path).Bool(false), cancel);
 
-    /// <summary>Sets a watch with exists.</summary>
+    /// <summary>Sends an <c>exists</c> request that sets a watch on the given path.</summary>
     public async Task<RawReply> Watch(string path, CancellationToken cancel) =>
         await Call(3, new JuteBytes().Text(path).Bool(true), cancel);
 
@@ -91,14 +91,14 @@ internal sealed class RawClient : IDisposable
     /// <summary>Closes the session, which deletes its ephemeral znodes.</summary>
     public async Task<RawReply> Close(CancellationToken cancel) => await Call(-11, new(), cancel);
 
-    /// <summary>Sends any request, with the encoded body after the header.</summary>
+    /// <summary>Sends a request with the given opcode and already encoded body, and waits for its reply.</summary>
     public async Task<RawReply> Call(int operation, JuteBytes body, CancellationToken cancel, int? xid = null)
     {
         await Post(operation, body, cancel, xid);
         return await Reply(cancel);
     }
 
-    /// <summary>Sends any request without waiting for its reply.</summary>
+    /// <summary>Sends a request with the given opcode and already encoded body, without waiting for its reply.</summary>
     public Task Post(int operation, JuteBytes body, CancellationToken cancel, int? xid = null) =>
         Send(new JuteBytes().Int(xid ?? ++_xid).Int(operation).Raw(body.ToArray()).ToFrame(), cancel);
 

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>kazoo with three members, of which two are killed, and readonlymode.enabled=true.</summary>
+/// <summary>Tests read-only mode (<c>readonlymode.enabled=true</c>) with kazoo by killing two of three members.</summary>
 [Slow]
 public sealed class ReadOnlyModeTests
 {

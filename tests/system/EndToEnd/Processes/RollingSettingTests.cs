@@ -1,13 +1,13 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A rolling change of a setting while clients keep writing.</summary>
+/// <summary>Tests how client writes are handled while a setting is changed by a rolling restart.</summary>
 [Slow]
 public sealed class RollingSettingTests
 {
     private const int Timeout = 60_000;
     private const int MarshallingError = -5;
 
-    /// <summary>More than a frame between members can hold with the default jute.maxbuffer.</summary>
+    /// <summary>A payload that is too large for a message between members that use the default jute.maxbuffer.</summary>
     private static readonly byte[] s_big = new byte[3 << 20];
 
     [Fact(Timeout = 300_000)]

@@ -7,8 +7,8 @@ using Quorate.Tests.Hosts.Tcp;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// The members are upgraded one after the other, and can return to the previous release until the commit. They run in this process,
-/// because only tests can give a server a second format version. The commands run as processes.
+/// Tests a rolling upgrade to a new format version, which can be rolled back until <c>quorate upgrade commit</c> is run. The servers run in
+/// this process, because only test code can give them a second format version. The commands run as separate processes.
 /// </summary>
 [Slow]
 public sealed class RollingUpgradeTests : IAsyncDisposable
@@ -17,7 +17,10 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
     private const uint Old = FormatVersion.Newest, New = FormatVersion.ForTests;
     private const string Unreadable = "sent a frame that this version cannot read";
 
-    /// <summary>Each member writes a snapshot after each round, so that both releases also read the snapshots of the other.</summary>
+    /// <summary>
+    /// Enough writes to make every member take a snapshot between restarts, so that each release has to load snapshots that the other
+    /// release wrote.
+    /// </summary>
     private const int WritesPerRound = 60;
 
     private static readonly int[] Ids = [1, 2, 3];
@@ -85,7 +88,10 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
     private void AssertNoLogHas(string text) =>
         Assert.DoesNotContain(Ids.SelectMany(id => _members.Log(id).All), line => line.Contains(text, StringComparison.Ordinal));
 
-    /// <summary>Repeats a command until it has the expected result. On a slow machine, members may answer it too late.</summary>
+    /// <summary>
+    /// Reruns a quorate command until it gives the expected exit code and output. On a slow machine, an attempt can fail because other
+    /// members do not answer in time.
+    /// </summary>
     private Task Expect(int id, string command, int code, string text) => _members.Until(
         async () =>
         {
@@ -102,7 +108,10 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
             .Order(StringComparer.Ordinal).Select(static file => $"{file} {Digest.Of(File.ReadAllBytes(file))}"),
     ];
 
-    /// <summary>Rewrites the superblock as if the member had stopped after reporting readiness, but before the upgrade commit.</summary>
+    /// <summary>
+    /// Resets the format version in the given member's superblock to the old one. This simulates a member that reported itself ready for
+    /// the upgrade, but stopped before the upgrade was committed.
+    /// </summary>
     private void MissCommit(int id)
     {
         var path = Path.Combine(_members.DataFolder(id), "superblock");
@@ -130,7 +139,9 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
         }
     }
 
-    /// <summary>Writes through each member, then checks that every member has the writes of all rounds.</summary>
+    /// <summary>
+    /// Writes through each member, and then checks that every member has the writes from this call and from all earlier ones.
+    /// </summary>
     private async Task WriteThroughAll()
     {
         _rounds++;

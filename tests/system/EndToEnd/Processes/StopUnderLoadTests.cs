@@ -4,7 +4,8 @@ using Quorate.Tests.Hosts.Tcp;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// SIGTERM while all clients write and some do not read: the server stops cleanly within seconds, and loses no acknowledged write.
+/// Sends SIGTERM to a server while some clients are writing and others are not reading their replies. The server must shut down cleanly and
+/// promptly, and must lose no acknowledged write.
 /// </summary>
 [Slow]
 public sealed class StopUnderLoadTests

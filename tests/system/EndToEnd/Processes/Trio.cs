@@ -4,18 +4,22 @@ using System.Net;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Three members of an ensemble in separate processes.</summary>
+/// <summary>A test harness that runs a three-member cluster, with each member in its own process.</summary>
 internal sealed class Trio : IAsyncDisposable
 {
     /// <summary>The timeout of all waits. It is much longer than a slow machine needs, because the tests do not measure time.</summary>
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(120);
 
     /// <summary>
-    /// Keeps client connections open when a member has no leader, because the machine may be slow. Tests of that timeout override it.
+    /// A setting that stops a leaderless member from disconnecting its clients, since an election can take long on a slow test machine.
+    /// Tests of the leaderless timeout override it.
     /// </summary>
     private static readonly (string, string) KeepsClients = ("quorate.leaderlessTimeout", "3600000");
 
-    /// <summary>Keeps the leader through the stalls of a busy machine, for tests that depend on which member leads.</summary>
+    /// <summary>
+    /// A long election timeout, so that a stall on a busy test machine does not cause a leader change. For tests that depend on which
+    /// member is the leader.
+    /// </summary>
     public static readonly (string, string) KeepsLeader = ("quorate.electionTimeout", "3000");
 
     private readonly ServerProcess[] _members;
@@ -37,7 +41,7 @@ internal sealed class Trio : IAsyncDisposable
     public static Trio OnAnyLinks(params (string Key, string Value)[] more) =>
         On(static ports => NamespaceLinks.TryCreate(ports, out _) ?? (MemberLinks)new ProxyLinks(ports), more);
 
-    /// <summary>Creates three members of any kind of server.</summary>
+    /// <summary>Creates a cluster whose three server processes come from the given factory.</summary>
     public static Trio Of(Func<IReadOnlyDictionary<string, string>, ServerProcess> create, params (string Key, string Value)[] more) =>
         Make((settings, _) => create(settings), FreePorts(), links: null, more);
 
@@ -45,8 +49,8 @@ internal sealed class Trio : IAsyncDisposable
         Make(static (settings, _) => new ZooKeeperProcess(settings), FreePorts(), links: null, ("initLimit", "120"), ("syncLimit", "60"));
 
     /// <summary>
-    /// Creates three members of the real ZooKeeper whose links can be cut. This requires network namespaces, since ZooKeeper has two links
-    /// for each pair.
+    /// Creates a real three-member ZooKeeper cluster whose links can be cut. This needs network namespaces instead of proxies, because
+    /// ZooKeeper members connect on two ports, one for replication and one for elections.
     /// </summary>
     public static Trio OfZooKeeperInNamespaces()
     {
@@ -59,7 +63,8 @@ internal sealed class Trio : IAsyncDisposable
     /// <summary>Starts all members, and waits until they serve clients.</summary>
     public async Task Start(CancellationToken cancel)
     {
-        // Three ZooKeepers that start at once can elect two leaders, one of which then waits a minute for followers (initLimit).
+        // Start ZooKeeper's third member only once the first two are serving. If all three start at once, they can elect two leaders, one
+        // of which then waits a minute (initLimit) for followers.
         foreach (var group in _members.Chunk(_members[0].IsZooKeeper ? 2 : _members.Length))
         {
             foreach (var member in group)
@@ -101,20 +106,23 @@ internal sealed class Trio : IAsyncDisposable
     public Task Until(Func<bool> condition, string what, CancellationToken cancel) =>
         Until(() => Task.FromResult(condition()), what, cancel);
 
-    /// <summary>Waits until one of the given members has logged a text. A line may arrive later than the replies.</summary>
+    /// <summary>
+    /// Waits until one of the given members has logged the given text. A test must wait for it, because a log line can arrive after the
+    /// reply to the request that caused it.
+    /// </summary>
     public Task Logs(string text, ServerProcess[] among, CancellationToken cancel) =>
         Until(() => among.Any(member => member.Output.Contains(text, StringComparison.Ordinal)), $"a member logs \"{text}\"", cancel);
 
     public ServerProcess[] Others(params ServerProcess[] members) => [.. _members.Except(members)];
 
-    /// <summary>Cuts the links between a member and some others.</summary>
+    /// <summary>Cuts the network links between the given member and each of the <paramref name="others"/>.</summary>
     public void Cut(ServerProcess member, params ServerProcess[] others)
     {
         foreach (var other in others)
             _links!.Cut(Array.IndexOf(_members, member), Array.IndexOf(_members, other));
     }
 
-    /// <summary>Restores the links between a member and some others.</summary>
+    /// <summary>Restores the network links between the given member and each of the <paramref name="others"/>.</summary>
     public void Heal(ServerProcess member, params ServerProcess[] others)
     {
         foreach (var other in others)
@@ -123,7 +131,7 @@ internal sealed class Trio : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // The output appears only if the test fails.
+        // Attach the members' logs to the test output, which xunit shows only if the test fails.
         for (var i = 0; i < _members.Length; i++)
             TestContext.Current.TestOutputHelper?.WriteLine($"member {i + 1} at {_members[i].Endpoint}:\n{_members[i].Output}");
         foreach (var member in _members)

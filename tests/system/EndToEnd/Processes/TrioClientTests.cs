@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Foreign clients with all three members, which are killed, stopped, suspended and isolated in turn. Each client must keep its session,
-/// read all acknowledged writes, and be disconnected only when its own member exits.
+/// Tests kazoo and the Java client against a three-member cluster whose members are killed, stopped, suspended and partitioned in turn.
+/// Each client must keep its session, see all acknowledged writes, and be disconnected only when the member that it is connected to exits.
 /// </summary>
 [Slow]
 public sealed class TrioClientTests
@@ -63,12 +63,15 @@ public sealed class TrioClientTests
         await background.End(cancel);
     }
 
-    /// <summary>Isolates a member for a while. Its client waits, and the other clients are served.</summary>
+    /// <summary>
+    /// Isolates the member <paramref name="lonely"/> for a while. The clients of the other members must keep making progress, and its own
+    /// client must resume once the isolation ends.
+    /// </summary>
     private static async Task Silence(
         Trio trio, BackgroundClients background, ServerProcess lonely, Action begin, Action end, CancellationToken cancel)
     {
         var waiting = await background.At(lonely, cancel);
-        Assert.Single(waiting);   // still one client per member, because none had a reason to move
+        Assert.Single(waiting);   // Each member still has exactly one client, because no client has been disconnected so far.
         begin();
         await background.WaitForOthers(waiting, lonely, cancel);
         await Task.Delay(ThreeElectionTimeouts, cancel);
@@ -77,8 +80,8 @@ public sealed class TrioClientTests
     }
 
     /// <summary>
-    /// Kills the leader and another member at once. The client of the third member waits until they are back. The other clients connect to
-    /// the third member and wait there.
+    /// Kills the leader and one follower at once, and later restarts them. Their clients fail over to the surviving member, where all
+    /// clients wait until the quorum is restored.
     /// </summary>
     private static async Task KillTwo(Trio trio, BackgroundClients background, CancellationToken cancel)
     {
@@ -86,7 +89,8 @@ public sealed class TrioClientTests
         var victims = trio.Others(survivor);
         foreach (var victim in victims)
             await background.ExpectEnd(victim, cancel);
-        // The members are suspended first. Otherwise a client could change from one to the other, and be disconnected twice.
+        // Suspend both victims before killing either. Otherwise a client could fail over from the first victim to the second, and be
+        // disconnected twice.
         foreach (var victim in victims)
             victim.Signal(Signals.Stop);
         foreach (var victim in victims)
@@ -94,7 +98,10 @@ public sealed class TrioClientTests
         await ComeBack(trio, background, survivor, cancel);
     }
 
-    /// <summary>Stops the leader. Once its clients have moved, stops the member that client 0 is connected to.</summary>
+    /// <summary>
+    /// Gracefully stops two members in turn, and then restarts them: first the leader and, once its clients have failed over, the member
+    /// that client 0 is connected to.
+    /// </summary>
     private static async Task StopTwo(Trio trio, BackgroundClients background, CancellationToken cancel)
     {
         var first = await trio.Leader(cancel);

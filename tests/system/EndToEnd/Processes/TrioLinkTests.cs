@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Three running processes with cut links. An isolated member must never answer in a way that contradicts the others.</summary>
+/// <summary>
+/// Tests network partitions between three server processes. An isolated member must never give a reply that contradicts the majority.
+/// </summary>
 [Slow]
 public sealed class TrioLinkTests
 {
@@ -23,7 +25,8 @@ public sealed class TrioLinkTests
         using var reading = await RawClient.Connect(old, Timeout, cancel);
         Assert.Equal(0, (await writing.Create("/x", "1"u8.ToArray(), 0, cancel)).Error);
         trio.Cut(old, trio.Others(old));
-        // The log of the old leader may contain the first write after the cut. The others never receive it, so it must be discarded.
+        // The isolated leader may append this write to its own log, but cannot replicate it. That entry must be discarded, and the write
+        // may complete only after the partition heals.
         var write = writing.Set("/x", "mine"u8.ToArray(), cancel);
 
         var next = await trio.Leader(cancel, trio.Others(old));
@@ -67,8 +70,8 @@ public sealed class TrioLinkTests
     }
 
     /// <summary>
-    /// The third member is connected to both others. It keeps its leader or follows the other one, and the member without a link to the
-    /// leader waits.
+    /// Cuts only the link between the leader and one follower. The third member still reaches both, so it keeps serving whichever of them
+    /// is the leader. Requests to the member that cannot reach the leader wait until the link is healed.
     /// </summary>
     [Theory(Timeout = 300_000)]
     [InlineData(false)]

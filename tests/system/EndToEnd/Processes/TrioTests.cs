@@ -4,8 +4,8 @@ using System.Text;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Three processes, of which some are killed, stopped or suspended, and return. No acknowledged write is lost, sessions stay open, and
-/// clients of running members stay connected. The tests do not measure time.
+/// Tests a three-member cluster whose processes are killed, stopped or suspended, and then come back. No acknowledged write may be lost,
+/// sessions must survive, and clients of the other members must stay connected. The tests make no assertions about speed.
 /// </summary>
 [Slow]
 public sealed class TrioTests
@@ -33,7 +33,10 @@ public sealed class TrioTests
         await LoseTwo(trio, areKilled, isConnectionKept: true, cancel);
     }
 
-    /// <summary>Checks the test itself with the real ZooKeeper, although it disconnects clients when it has no leader.</summary>
+    /// <summary>
+    /// Validates the quorum loss test itself by running it against the real ZooKeeper. It skips the check that clients stay connected,
+    /// because ZooKeeper disconnects them when it has no leader.
+    /// </summary>
     [Fact(Timeout = 300_000)]
     public async Task ZooKeeper_passes_the_loss_of_a_majority_as_well()
     {
@@ -60,7 +63,8 @@ public sealed class TrioTests
         var next = await trio.Leader(cancel, trio.Others(old));
         using (var client = await RawClient.Connect(next.Port, Timeout, cancel))
             Assert.Equal(0, (await client.Set("/x", "2"u8.ToArray(), cancel)).Error);
-        // The old leader receives this request when it continues, after the others have acknowledged the newer write.
+        // The old leader reads these two requests only when it is resumed. By then the new leader has committed "2", so returning "1" would
+        // be a stale read.
         var write = writing.Set("/x", "3"u8.ToArray(), cancel);
         var read = linearizableReads ? Value(reading, cancel) : SyncedValue(reading, cancel);
         await Task.Delay(ThreeElectionTimeouts, cancel);
@@ -68,7 +72,8 @@ public sealed class TrioTests
         old.Signal(Signals.Continue);
 
         Assert.True(await read is "2" or "3", "the past was read");
-        // The write must be in the log of the new leader. If the old leader had carried it out alone, it would be discarded.
+        // The acknowledged write must be visible on every member, which shows that it went through the new leader. Had the old leader
+        // applied it on its own, it would have been lost.
         Assert.Equal(0, (await write).Error);
         foreach (var member in trio.Members)
         {
@@ -99,7 +104,7 @@ public sealed class TrioTests
             foreach (var (_, writer) in writers)
                 writer.Break();
             await Task.WhenAll(writing);
-            // Each session continues on another member, with all acknowledged writes.
+            // Resume each session on a different member, and check that all of its acknowledged writes are there.
             foreach (var (home, writer) in writers)
                 await writer.Verify(trio.Others(home)[0].Port, cancel);
         }
@@ -139,7 +144,10 @@ public sealed class TrioTests
             await writer.Verify(home.Port, cancel);
     }
 
-    /// <summary>Waits until the clients of some members have further acknowledged writes, without a disconnection.</summary>
+    /// <summary>
+    /// Waits until the writers connected to the members in <paramref name="homes"/> have completed some more writes, and asserts that none
+    /// of them was disconnected.
+    /// </summary>
     private static async Task GoesOn(
         Trio trio, List<(ServerProcess Home, Writer Writer)> writers, List<Task> writing, IEnumerable<ServerProcess> homes,
         CancellationToken cancel)

@@ -1,6 +1,8 @@
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>A leader gets SIGTERM during a reconfig that leaves it as the only voter.</summary>
+/// <summary>
+/// Tests sending SIGTERM to a leader during a reconfig that makes it the only voter, which leaves no member to transfer leadership to.
+/// </summary>
 [Slow]
 public sealed class TrioTransferTests
 {
@@ -11,7 +13,7 @@ public sealed class TrioTransferTests
     public async Task A_leader_that_becomes_the_only_voter_during_shutdown_exits_cleanly()
     {
         var cancel = TestContext.Current.CancellationToken;
-        // The leader must not step down while the disks of the others hang, however long that takes.
+        // Use a very long election timeout, so that the leader does not step down while the followers' disks are hung.
         await using var trio = Trio.OfQuorate(
             ("standaloneEnabled", "false"), ("skipACL", "yes"), ("quorate.electionTimeout", "20000"), ("quorate.heartbeat", "50"),
             ("preAllocSize", "4096"));
@@ -23,7 +25,8 @@ public sealed class TrioTransferTests
         var others = ((FaultyDisk[])[first, second, third]).Where((_, i) => trio.Members[i] != leader).ToList();
         var ids = trio.Members.Index().Where(member => member.Item != leader).Select(member => member.Index + 1);
         using var client = await RawClient.Connect(leader.Port, Timeout, cancel);
-        others.ForEach(static disk => disk.Hang());   // the followers still confirm the leader, but cannot persist the change
+        // With hung disks, the followers still answer heartbeats but cannot persist the reconfig, so it stays pending.
+        others.ForEach(static disk => disk.Hang());
         var change = client.Call(Reconfig, new JuteBytes().Null().Text(string.Join(',', ids)).Null().Long(-1), cancel);
         Assert.True(await leader.Prints("Changing the cluster", TimeSpan.FromMinutes(1), cancel));
 

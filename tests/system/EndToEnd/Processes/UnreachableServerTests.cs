@@ -3,15 +3,17 @@ using System.Text;
 
 namespace Quorate.Tests.EndToEnd.Processes;
 
-/// <summary>Clients whose list of servers begins with an isolated member. They must soon reach another one.</summary>
+/// <summary>
+/// Tests that a client quickly fails over when the first server in its connection string is partitioned from the cluster.
+/// </summary>
 [Slow]
 public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember ensemble)
     : IClassFixture<UnreachableServerTests.CutOffMember>
 {
     /// <summary>
-    /// Without help of the server, a client stays with a silent server for at least a third of the session timeout, and the Go client for
-    /// nearly seven session timeouts. That is longer than this limit. So if a client reaches another member in time, the server has
-    /// disconnected it.
+    /// The session timeout for the test, and the time within which a client must be served. On its own, a client waits on a silent server
+    /// for at least a third of its session timeout (the Go client for nearly seven timeouts), which is longer than <c>Bound</c>. Meeting
+    /// the bound therefore proves that the isolated server disconnected the client.
     /// </summary>
     private static readonly TimeSpan LongSession = TimeSpan.FromSeconds(300), Bound = TimeSpan.FromSeconds(60);
 
@@ -29,18 +31,22 @@ public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember e
         Assert.InRange(await client.Serve(await ensemble.Endpoints(), LongSession, Cancel), TimeSpan.Zero, Bound);
     }
 
-    /// <summary>Prints the table of bench/docs/zookeeper.md. It takes some minutes and checks nothing.</summary>
+    /// <summary>
+    /// Measures each client's failover time, and prints the table for bench/docs/zookeeper.md. It takes several minutes and asserts
+    /// nothing.
+    /// </summary>
     [Fact(Explicit = true)]
     public async Task Measure()
     {
         var table = new StringBuilder("| client | before | now | ZooKeeper |\n|---|---:|---:|---:|\n");
-        await using var before = Trio.OnAnyLinks();   // without disconnecting clients
+        await using var before = Trio.OnAnyLinks();   // the baseline: a leaderless member keeps its clients connected
         await using var now = Trio.OnAnyLinks(("quorate.leaderlessTimeout", "3000"));
         await using var zooKeeper = Trio.OfZooKeeperInNamespaces();
         var lists = new List<string>();
         foreach (var trio in (Trio[])[before, now, zooKeeper])
             lists.Add(await WithOneCutOff(trio));
-        await Task.Delay(TimeSpan.FromSeconds(5), Cancel);   // all three were without a leader for longer than any timeout
+        // Wait until the isolated member of each cluster has been leaderless for longer than its timeouts.
+        await Task.Delay(TimeSpan.FromSeconds(5), Cancel);
         foreach (var client in ClientUnderTest.All)
         {
             table.Append(CultureInfo.InvariantCulture, $"| {client.Name} |");
@@ -51,7 +57,7 @@ public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember e
         TestContext.Current.TestOutputHelper!.WriteLine(table.ToString());
     }
 
-    /// <summary>Starts three members and isolates the leader. Returns their addresses, the leader's first.</summary>
+    /// <summary>Starts the cluster and isolates its leader. Returns a connection string that lists the isolated member first.</summary>
     private static async Task<string> WithOneCutOff(Trio trio)
     {
         await trio.Start(Cancel);
@@ -63,7 +69,7 @@ public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember e
         return string.Join(',', ((ServerProcess[])[lonely, .. others]).Select(static member => member.Endpoint));
     }
 
-    /// <summary>Three members. The first test isolates one of them.</summary>
+    /// <summary>A shared fixture with a three-member cluster in which one member is isolated. It is set up on first use.</summary>
     public sealed class CutOffMember : IAsyncDisposable
     {
         private readonly Trio _trio = Trio.OnAnyLinks(("quorate.leaderlessTimeout", "3000"));

@@ -4,8 +4,8 @@ using System.Text;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Writes in a session below its own znode and records all acknowledged writes. No other client writes there, so after a crash only the
-/// pending request is uncertain.
+/// A test client that writes to its own subtree and remembers every acknowledged write, so that it can check for data loss after a crash.
+/// No other client writes there, so only the outcome of its one in-flight request is uncertain.
 /// </summary>
 internal sealed class Writer(string root, int timeout, Random random)
 {
@@ -41,7 +41,9 @@ internal sealed class Writer(string root, int timeout, Random random)
     /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged { get; private set; }
 
-    /// <summary>Waits until each writer has a number of acknowledged writes, or has ended.</summary>
+    /// <summary>
+    /// Waits until each writer has at least <paramref name="writes"/> acknowledged writes in total, or has stopped writing.
+    /// </summary>
     public static async Task Progress(IReadOnlyList<Writer> writers, IReadOnlyList<Task> writing, int writes, CancellationToken cancel)
     {
         for (var i = 0; i < writers.Count; i++)
@@ -115,7 +117,9 @@ internal sealed class Writer(string root, int timeout, Random random)
         _unknown = UnknownWrite.None;
     }
 
-    /// <summary>Replaces a closed session, whose ephemeral znodes must be deleted, by a new one.</summary>
+    /// <summary>
+    /// Opens a new session after the previous one was closed, and asserts that the previous session's ephemeral znodes are gone.
+    /// </summary>
     private async Task Replace(CancellationToken cancel)
     {
         _client?.Dispose();

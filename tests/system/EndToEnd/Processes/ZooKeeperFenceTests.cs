@@ -3,8 +3,8 @@ using Quorate.Tests.Hosts.Clients;
 namespace Quorate.Tests.EndToEnd.Processes;
 
 /// <summary>
-/// Three real ZooKeeper servers, whose followers answer pings without the leader. A follower that has lost its leader looks healthy, so its
-/// pongs must not extend the lease of a master that is connected to it.
+/// Tests client leases against a real ZooKeeper cluster. A ZooKeeper follower answers pings without consulting the leader, so it looks
+/// healthy even after losing it. The client must therefore not extend a lease based on those ping replies.
 /// </summary>
 [Slow]
 public sealed class ZooKeeperFenceTests
@@ -31,8 +31,8 @@ public sealed class ZooKeeperFenceTests
         var atFirst = master.Handle.Deadline;
         await trio.Until(() => master.Handle.Deadline > atFirst, "the fence moves on while all is well", Cancel);
 
-        // The third member is suspended, too, so that no new leader is elected. If the lease is extended now, only the follower can have
-        // done that.
+        // Suspend the leader, and also the third member so that no new leader is elected. Any lease extension after this point could only
+        // come from the follower's own replies, which would be a bug.
         leader.Signal(Signals.Stop);
         third.Signal(Signals.Stop);
         var stopped = client.Now;

@@ -3,7 +3,7 @@ using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.EndToEnd.Transcripts;
 
-/// <summary>Replays all transcripts on the built server, over TCP and in real time.</summary>
+/// <summary>Replays every recorded ZooKeeper conversation (transcript) against a real Quorate process, over TCP and in real time.</summary>
 [Slow]
 public sealed class QuorateTranscriptTests(RecordedQuorateFixture fixture) : IClassFixture<RecordedQuorateFixture>
 {

@@ -3,17 +3,20 @@ using Quorate.Tests.Transcripts;
 namespace Quorate.Tests.EndToEnd.Transcripts;
 
 /// <summary>
-/// Replays transcripts in real time. In some of them, sessions last one second. On a slow machine they expire too early, which says nothing
-/// about the server. The expected time of each event comes from virtual time.
+/// Replays recorded ZooKeeper conversations in real time, and retries replays that fail only because the machine is slow. Some transcripts
+/// use one-second sessions, which expire early if the replay lags. Lag is measured against the same replay in virtual time.
 /// </summary>
 internal static class RealTime
 {
-    /// <summary>The largest lag that cannot make a session expire early.</summary>
+    /// <summary>How far a replay may fall behind schedule without any risk that a session expires early.</summary>
     private static readonly TimeSpan Late = TimeSpan.FromMilliseconds(500);
 
     private const int PlayingsMax = 10;
 
-    /// <summary>Returns the first mismatch, or null. Retries if the replay lagged enough to explain the mismatch.</summary>
+    /// <summary>
+    /// Replays the transcript, and returns the first reply that differs from the recording, or null. Retries if the replay ran so far
+    /// behind schedule that a session may have expired early.
+    /// </summary>
     public static string? Replay(ITranscriptTarget target, Transcript transcript)
     {
         for (var playings = 1; ; playings++)
@@ -29,7 +32,9 @@ internal static class RealTime
         }
     }
 
-    /// <summary>Returns when the given number of events completes in virtual time, where there is no lag.</summary>
+    /// <summary>
+    /// Returns how long the first <paramref name="events"/> events of the transcript take without any lag, by replaying it in virtual time.
+    /// </summary>
     private static TimeSpan Due(Transcript transcript, int events)
     {
         using var kernel = new MemoryTarget(KernelTranscriptTests.Recorded);

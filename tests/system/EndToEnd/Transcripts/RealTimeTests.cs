@@ -2,7 +2,7 @@ using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.EndToEnd.Transcripts;
 
-/// <summary>Tests when a real-time replay reports a mismatch, and when it retries.</summary>
+/// <summary>Tests that a real-time transcript replay reports a wrong reply if it ran on schedule, and retries if it lagged.</summary>
 public sealed class RealTimeTests
 {
     [Theory]
@@ -24,10 +24,13 @@ public sealed class RealTimeTests
         Assert.Contains("times too late", RealTime.Replay(target, transcript), StringComparison.Ordinal);
     }
 
-    /// <summary>Replies as recorded, except for the last reply of the first replay. Each reply is delayed.</summary>
+    /// <summary>
+    /// A fake server that replies as recorded in the transcript, but corrupts the last reply of the first replay. It advances its clock to
+    /// make the replay appear to lag.
+    /// </summary>
     private sealed class WrongAtFirst(Transcript transcript, TimeSpan late) : ITranscriptTarget
     {
-        /// <summary>One for the preparation, one for the transcript, and one for the cleanup.</summary>
+        /// <summary>Each replay opens three connections: one for setup, one for the transcript itself, and one for cleanup.</summary>
         private const int ConnectionsOfAPlaying = 3;
 
         private RecordedTarget _target = new(transcript);
@@ -55,7 +58,7 @@ public sealed class RealTimeTests
             var at = Array.FindLastIndex(events, static step => step is ReceiveEvent);
             var reply = ((ReceiveEvent)events[at]).Frames[0];
             var bytes = reply.Bytes.ToArray();
-            bytes[4] ^= 1;   // its xid
+            bytes[4] ^= 1;   // corrupt the reply's xid
             events[at] = ((ReceiveEvent)events[at]) with { Frames = [reply with { Bytes = bytes }] };
             return transcript with { Events = events };
         }

@@ -5,7 +5,7 @@ using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.EndToEnd.Transcripts;
 
-/// <summary>A server on a port of this machine, in real time.</summary>
+/// <summary>A transcript replay target that talks to a server on a local TCP port and uses the real clock.</summary>
 internal sealed class TcpTarget(int port) : ITranscriptTarget
 {
     public DateTimeOffset Clock => DateTimeOffset.UtcNow;
@@ -32,7 +32,8 @@ internal sealed class TcpTarget(int port) : ITranscriptTarget
             }
             catch (SocketException)
             {
-                // The server may close the connection while the client writes. Earlier replies can still be read.
+                // Ignore the error: the server may close the connection while the client is still sending, and the replay must still read
+                // the replies that were sent before that.
             }
         }
 
@@ -83,7 +84,7 @@ internal sealed class TcpTarget(int port) : ITranscriptTarget
             }
             catch (SocketException)
             {
-                // A reset is equivalent to a normal end of the connection.
+                // Treat a connection reset like an orderly close.
                 count = 0;
             }
             _ended = count == 0;

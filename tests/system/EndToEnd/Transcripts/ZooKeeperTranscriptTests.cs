@@ -4,8 +4,8 @@ using Quorate.Tests.Transcripts;
 namespace Quorate.Tests.EndToEnd.Transcripts;
 
 /// <summary>
-/// Replays some transcripts on the ZooKeeper version that they were recorded from. A failure is an error of the replayer. Together the
-/// transcripts use all of its features.
+/// Tests the transcript replayer by replaying a subset of the transcripts against the ZooKeeper version that they were recorded from, so
+/// any mismatch is a replayer bug. The subset exercises every feature of the replayer.
 /// </summary>
 [Slow]
 public sealed class ZooKeeperTranscriptTests(RecordedZooKeeperFixture fixture) : IClassFixture<RecordedZooKeeperFixture>

@@ -3,7 +3,10 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Calls that time out or are cancelled during an outage which the session survives, with a manual clock.</summary>
+/// <summary>
+/// Tests client calls that time out or are cancelled during a network outage that is too short to expire the session. The tests use a
+/// manual clock.
+/// </summary>
 public sealed class AbandonedCallTests : IAsyncLifetime
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2), TestTimeout = TimeSpan.FromSeconds(60);
@@ -85,7 +88,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         using var cancel = new CancellationTokenSource();
         Task[] calls =
         [
-            // Without a timeout, only the cancellation can keep them from being sent.
+            // Disable the request timeout for these calls, so that only the cancellation can be what stops them from being sent.
             CallTime.WithoutTimeout(() => _client.SetDataAsync("/a", default, cancellationToken: cancel.Token).AsTask()),
             CallTime.WithoutTimeout(() => _client.AddAuthAsync("digest", "a:b"u8.ToArray(), cancel.Token).AsTask()),
             _client.Lock("/a").AcquireAsync(cancellationToken: cancel.Token).AsTask(),
@@ -124,7 +127,8 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         await using var taker = await QuorateSession.ConnectAsync(Options with { Transport = transport }, Cancel);
         var taking = taker.Queue("/queue").TryDequeueAsync(Cancel).AsTask();
         await transport.HasCut.Task.WaitAsync(TestTimeout, Cancel);
-        _ = taker.Id;   // takes the client's lock, and so waits until the delete's timer is set
+        // Reading Id takes the client's internal lock, so this blocks until the sending thread has started the delete's timeout.
+        _ = taker.Id;
         Advance(RequestTimeout);
         Assert.False(taking.IsCompleted, "the reply may still come");
         AdvanceUntil(SessionState.Suspended);
@@ -141,7 +145,8 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     private void Advance(TimeSpan span)
     {
         ((ICompletionOwner)_client).ProcessSubmitted();
-        _ = _client.Id;   // takes the client's lock, in case another thread is still processing the calls
+        // Reading Id takes the client's internal lock, so this waits for any other thread that is still processing the calls.
+        _ = _client.Id;
         _ensemble.Advance(span);
     }
 
@@ -164,7 +169,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         Assert.Equal(state, _client.State);
     }
 
-    /// <summary>A network that fails when a delete is sent.</summary>
+    /// <summary>A transport that cuts the network just before a delete request is sent, so that the request is lost.</summary>
     private sealed class CutAtDelete(MemoryTransport network) : ClientTransport
     {
         public TaskCompletionSource HasCut { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

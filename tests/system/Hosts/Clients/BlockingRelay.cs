@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>A relay to a local port, on threads of its own, so that it works while the thread pool is starved.</summary>
+/// <summary>A TCP proxy to a local port. It uses dedicated threads, so it keeps working while a test starves the thread pool.</summary>
 internal sealed class BlockingRelay : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -22,7 +22,7 @@ internal sealed class BlockingRelay : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    /// <summary>Returns the connection to the server that has this local port.</summary>
+    /// <summary>Returns the relay's socket to the server whose local (source) port is <paramref name="port"/>.</summary>
     public Socket SocketAt(int port) => _sockets.Last(socket => socket.LocalEndPoint is IPEndPoint local && local.Port == port);
 
     /// <summary>Closes all existing connections. New connections are still accepted.</summary>

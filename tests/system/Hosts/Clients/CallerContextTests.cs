@@ -6,8 +6,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// Calls from a thread with a synchronization context or its own task scheduler: while the thread is running, while it blocks until the
-/// client has replied, and after it has ended.
+/// Tests that the client does not depend on its caller's synchronization context or task scheduler. It must work whether the calling thread
+/// keeps running, blocks on the result, or has exited.
 /// </summary>
 public sealed class CallerContextTests : IDisposable
 {
@@ -104,7 +104,10 @@ public sealed class CallerContextTests : IDisposable
 
     private static ServiceInstance Order => new() { Service = "orderService", Endpoint = new("http://10.0.0.7:8080") };
 
-    /// <summary>Returns one call of each kind, to be made in order.</summary>
+    /// <summary>
+    /// Returns a sample call for each part of the client API. They must run in order, because later calls use objects that earlier ones
+    /// create.
+    /// </summary>
     private List<Func<Task>> Calls()
     {
         QuorateSession client = null!;

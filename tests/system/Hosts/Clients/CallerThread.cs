@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>A thread with its own task scheduler and a synchronization context, like the thread of a window or a Blazor circuit.</summary>
+/// <summary>A thread with its own task scheduler and synchronization context, like a UI thread or a Blazor circuit.</summary>
 internal sealed class CallerThread : SynchronizationContext, IDisposable
 {
     private readonly BlockingCollection<Action> _posted = [];
@@ -21,7 +21,7 @@ internal sealed class CallerThread : SynchronizationContext, IDisposable
     /// <summary>The number of continuations that were posted to this thread.</summary>
     public int Posts => Volatile.Read(ref _posts);
 
-    /// <summary>Runs code on the thread, in a task of its scheduler.</summary>
+    /// <summary>Runs <paramref name="code"/> on this thread, with this thread's scheduler as the current task scheduler.</summary>
     public Task<T> Run<T>(Func<T> code)
     {
         var task = new Task<T>(code, TaskCreationOptions.DenyChildAttach);
@@ -29,7 +29,7 @@ internal sealed class CallerThread : SynchronizationContext, IDisposable
         return task;
     }
 
-    /// <summary>Ends the thread, like that of a closed window. Continuations that are posted later never run.</summary>
+    /// <summary>Stops the thread, as when a UI thread's window is closed. Continuations that are posted afterwards never run.</summary>
     public void End()
     {
         _posted.CompleteAdding();
@@ -58,7 +58,7 @@ internal sealed class CallerThread : SynchronizationContext, IDisposable
         }
         catch (InvalidOperationException)
         {
-            // The thread has ended.
+            // The thread has exited, so the continuation is dropped.
         }
     }
 

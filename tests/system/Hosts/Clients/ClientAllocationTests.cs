@@ -3,8 +3,8 @@ using Quorate.Tests.EndToEnd.Foreign;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// With many gets outstanding, the .NET client allocates only the returned data. The server runs in a separate process, so the test can
-/// count the allocations of all threads.
+/// Tests that a pipelined <c>GetDataAsync</c> allocates nothing but the returned byte array. The server runs in a separate process, so the
+/// test can count the allocations of all threads in this one.
 /// </summary>
 [Slow]
 [Collection("alone")]
@@ -12,7 +12,7 @@ public sealed class ClientAllocationTests(QuorateFixture fixture) : IClassFixtur
 {
     private const int Loops = 10, Gets = 5_000, DataBytes = 1000;
 
-    /// <summary>An array of a thousand bytes, with its header and length.</summary>
+    /// <summary>The heap size of the byte array that a read returns: the data plus 24 bytes of array overhead.</summary>
     private const int ReturnedBytes = DataBytes + 24;
 
     private const double BytesMax = ReturnedBytes + 0.5;
@@ -32,7 +32,8 @@ public sealed class ClientAllocationTests(QuorateFixture fixture) : IClassFixtur
         var perGet = new List<double>();
         for (var round = 0; round < 8 && perGet.All(static bytes => bytes > BytesMax); round++)
         {
-            // Recompiled methods and growing queues can add bytes to single rounds. A get that allocates does so in every round.
+            // Measure several rounds and keep the minimum. JIT recompilation and queue growth add noise to some rounds, whereas a real
+            // per-call allocation shows up in all of them.
             var before = GC.GetTotalAllocatedBytes(precise: true);
             await Task.WhenAll(Enumerable.Range(0, Loops).Select(_ => Task.Run(() => Loop(client, path, token), Cancel)));
             perGet.Add((double)(GC.GetTotalAllocatedBytes(precise: true) - before) / (Loops * Gets));

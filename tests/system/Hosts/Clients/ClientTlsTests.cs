@@ -2,7 +2,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>The .NET client with a secure port: the same tests for Quorate and ZooKeeper.</summary>
+/// <summary>Tests the .NET client over TLS. Subclasses run the same tests against Quorate and ZooKeeper.</summary>
 public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
 {
     private protected ClientTlsTests(TlsAuthority authority) => Authority = authority;

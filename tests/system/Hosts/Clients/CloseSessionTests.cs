@@ -4,7 +4,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>A session that another client closes with its id and its password.</summary>
+/// <summary>Tests closing another client's session, given its session id and password.</summary>
 public sealed class CloseSessionTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -22,8 +22,8 @@ public sealed class CloseSessionTests : IDisposable
         await owner.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
         Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Id, other.SessionPassword, cancel));
         Assert.NotNull(await other.ExistsAsync("/mine", cancel));
-        // The owner reconnects immediately. If it wins that race, the close reply may be lost and the retry finds no session, so the result
-        // is not checked.
+        // Closing the session takes it over from its owner, who immediately tries to reconnect. That race can lose the reply to the close,
+        // and the retry then finds no session and returns false. So check the effect and not the return value.
         await QuorateSession.CloseSessionAsync(options, owner.Id, owner.SessionPassword, cancel);
         Assert.Null(await other.ExistsAsync("/mine", cancel));
         Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Id, owner.SessionPassword, cancel));

@@ -6,8 +6,8 @@ using Quorate.Tests.Hosts.Recipes;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// The ways in which calls end: by a cancellation, by the end of the session, or because the client is disposed. No call waits for ever,
-/// and no exception is lost.
+/// Tests that pending client calls complete when they are cancelled, when the session ends, or when the client is disposed. No call may
+/// hang, and no task exception may go unobserved.
 /// </summary>
 [Collection("alone")]
 public class EndingTests
@@ -24,7 +24,7 @@ public class EndingTests
         CloseTimeout = TimeSpan.FromMilliseconds(20),
     };
 
-    /// <summary>Returns one call of each kind.</summary>
+    /// <summary>Returns a delegate for each kind of request that the given session can send.</summary>
     private static IEnumerable<Func<CancellationToken, Task>> Everything(QuorateSession client)
     {
         byte[] data = [1];
@@ -98,7 +98,8 @@ public class EndingTests
             Assert.Contains("new session", expired.Message, StringComparison.Ordinal);
         }
         Assert.Equal(0, client.FenceAt.Ticks);
-        // The result is the same if another object disposes of the client, as a QuorateConnection does.
+        // QuorateConnection disposes an expired session automatically. Callers that still hold it must keep getting
+        // SessionExpiredException, and not ObjectDisposedException.
         await client.DisposeAsync();
         foreach (var ask in Everything(client))
             await Assert.ThrowsAsync<SessionExpiredException>(() => ask(Cancel));
@@ -196,7 +197,8 @@ public class EndingTests
     });
 
     /// <summary>
-    /// Creates sessions that never open, are closed without a reply, or expire, with requests and watches that nothing awaits.
+    /// Tries to provoke unobserved task exceptions with sessions that fail to open, are closed without a reply, or expire, while they have
+    /// requests and watches that nobody awaits.
     /// </summary>
     private static async Task AbandonSessions()
     {
@@ -231,7 +233,10 @@ public class EndingTests
         }
     }
 
-    /// <summary>Creates contenders and waits that are canceled or end with their session.</summary>
+    /// <summary>
+    /// Tries to provoke unobserved task exceptions by starting waits on locks, elections, barriers and queues, and then cancelling them or
+    /// expiring their session.
+    /// </summary>
     private static async Task AbandonContenders()
     {
         using var ensemble = MemoryEnsemble.Start();
@@ -263,7 +268,10 @@ public class EndingTests
         await client.DisposeAsync();
     }
 
-    /// <summary>Creates connections without a server, with expired sessions, and disposed ones, and objects that depend on them.</summary>
+    /// <summary>
+    /// Tries to provoke unobserved task exceptions in <c>QuorateConnection</c> and the objects built on it (caches, registrations, groups
+    /// and configuration) by stopping the server, expiring the session and disposing the connection.
+    /// </summary>
     private static async Task AbandonConnections()
     {
         using var ensemble = MemoryEnsemble.Start();
@@ -344,6 +352,8 @@ public class EndingTests
     }
 }
 
-/// <summary>For tests that measure the whole process.</summary>
+/// <summary>
+/// An xunit collection for tests that measure process-wide state, such as allocations, and so must not run in parallel with other tests.
+/// </summary>
 [CollectionDefinition("alone", DisableParallelization = true)]
 public static class WholeProcessTests;

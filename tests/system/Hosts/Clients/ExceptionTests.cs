@@ -4,7 +4,8 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// A retry policy for any exception type, or for <see cref="QuorateException.IsTransient"/>, never carries out a write twice.
+/// Tests that the client's exceptions make retry policies safe. A write that may have been applied has its own exception type and is never
+/// <see cref="QuorateException.IsTransient"/>, so retrying other errors cannot apply a write twice.
 /// </summary>
 public sealed class ExceptionTests
 {
@@ -17,7 +18,10 @@ public sealed class ExceptionTests
     private static bool IsOfAFailedServer(ErrorCode error) =>
         error is ErrorCode.SystemError or ErrorCode.DataInconsistency or ErrorCode.OperationTimeout;
 
-    /// <summary>Returns all exceptions for failed requests, and whether the request may have been carried out.</summary>
+    /// <summary>
+    /// Returns every exception that the client can create for a failed request, each with a flag that says whether the request is a write
+    /// that may have been applied.
+    /// </summary>
     private static IEnumerable<(QuorateException Error, bool MayBeDone)> All()
     {
         foreach (var op in Enum.GetValues<OpCode>())
