@@ -6,7 +6,7 @@ namespace Quorate.Tests.EndToEnd.Commands;
 public sealed class HistoryTests
 {
     [Fact(Timeout = 300_000)]
-    public async Task The_holders_of_a_lock_are_listed_with_their_tokens_and_why_they_lost_it()
+    public async Task History_lists_each_lock_holder_with_its_fencing_token_and_why_it_lost_the_lock()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string> { ["snapCount"] = "20" });

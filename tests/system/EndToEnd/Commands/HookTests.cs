@@ -43,7 +43,7 @@ public sealed class HookTests
     }
 
     [Fact]
-    public async Task A_secret_is_random_and_made_once()
+    public async Task The_make_secret_hook_writes_a_random_secret_and_never_overwrites_it()
     {
         using var folder = new TempFolder();
         var first = await Make("one");

@@ -65,7 +65,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task Output_files_replace_planted_symlinks_and_are_owner_only()
+    public async Task Output_files_replace_symlinks_without_following_them_and_are_private_to_their_owner()
     {
         var victim = _folder.Write("victim", "intact");
         Directory.CreateDirectory(_folder["data"]);
@@ -105,7 +105,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_pipe_in_the_place_of_a_configuration_is_refused()
+    public async Task A_FIFO_in_place_of_a_config_file_is_rejected()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var shell = Shell($"mkfifo {_folder["zoo.cfg"]} {_folder["appsettings.json"]}");
@@ -141,7 +141,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public void An_import_follows_no_link_among_the_files_of_ZooKeeper()
+    public void Import_rejects_a_symlink_in_place_of_a_ZooKeeper_snapshot()
     {
         Directory.CreateDirectory(_folder["version-2"]);
         File.CreateSymbolicLink(_folder["version-2/snapshot.0"], _folder.Write("victim", "private"));
@@ -150,7 +150,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task SIGTERM_ends_the_shell_and_not_only_the_command_that_waits()
+    public async Task SIGTERM_during_a_blocking_command_exits_the_whole_quorate_shell()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(_folder["data"], cancel);
@@ -195,7 +195,7 @@ public sealed class HostileInputTests : IDisposable
 
     [Theory(Timeout = 300_000)]
     [InlineData("2181 pipe"), InlineData("null.cfg"), InlineData("missing.cfg @pipe @/dev/zero")]
-    public async Task A_process_that_poses_as_ZooKeeper_does_not_stop_an_import(string arguments)
+    public async Task A_fake_ZooKeeper_process_with_hostile_arguments_cannot_hang_or_crash_an_import(string arguments)
     {
         var cancel = TestContext.Current.CancellationToken;
         _folder.Write("null.cfg", @"dataDir=a\u0000b");
@@ -215,7 +215,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task A_link_in_the_place_of_myid_is_followed_only_if_no_other_user_has_made_it()
+    public async Task A_symlinked_myid_file_is_rejected_if_another_user_owns_the_symlink()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
         File.CreateSymbolicLink(_folder["myid"], _folder.Write("id", "1"));
@@ -248,7 +248,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_simulator_reads_and_writes_pipes_and_replaces_none()
+    public async Task Simulate_reads_from_and_writes_to_pipes_without_replacing_them_with_files()
     {
         var cancel = TestContext.Current.CancellationToken;
         _folder.Write("short.scenario", "seed 1\nmembers 1\nwarm-up 1s\nstorm 1s\ncalm 1s\n");
@@ -277,7 +277,7 @@ public sealed class HostileInputTests : IDisposable
 
     [Theory(Timeout = 300_000)]
     [InlineData("superblock"), InlineData("tailmark"), InlineData("journal-*")]
-    public async Task A_sparse_file_larger_than_the_memory_is_inspected(string name)
+    public async Task Inspect_reports_a_huge_sparse_file_as_too_large_without_running_out_of_memory(string name)
     {
         var cancel = TestContext.Current.CancellationToken;
         await (await RunningServer.Start(_folder["data"], cancel)).DisposeAsync();
@@ -312,7 +312,7 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_link_may_be_named_by_a_relative_path()
+    public async Task File_arguments_follow_relative_symlinks_and_report_dangling_or_looping_ones()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(_folder["data"], cancel);
@@ -342,7 +342,7 @@ public sealed class HostileInputTests : IDisposable
     [Theory]
     [InlineData("--help >&-", 2, "Cannot write to standard output"), InlineData("--help >/dev/full", 2, "No space left")]
     [InlineData("--help >&- 2>&-", 2, ""), InlineData("inspect /missing 2>/dev/full", 1, "")]
-    public async Task A_closed_or_full_output_ends_a_command_with_its_exit_code(string line, int code, string words)
+    public async Task A_closed_or_full_stdout_or_stderr_causes_an_error_exit_and_no_crash(string line, int code, string words)
     {
         using var shell = Shell($"\"$@\" {line}");
         Assert.Contains(words, await shell.StandardError.ReadToEndAsync(Cancel), StringComparison.Ordinal);
@@ -448,7 +448,7 @@ public sealed class HostileInputTests : IDisposable
     [Theory(Timeout = 300_000)]
     [InlineData("{}", "--set quorate.closed:true", "no equals sign")]
     [InlineData("{\"quorate.closed\": true}", "", "Move it into that section")]
-    public async Task A_misplaced_setting_prevents_startup(string settings, string arguments, string advice)
+    public async Task Serve_rejects_a_malformed_or_misplaced_setting_with_advice(string settings, string arguments, string advice)
     {
         _folder.Write("appsettings.json", settings);
         using var shell = Shell($"cd {_folder.Path}; \"$@\" serve --clientPort {ServerProcess.FreePort()} {arguments}");

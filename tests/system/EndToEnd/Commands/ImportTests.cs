@@ -53,7 +53,7 @@ public sealed class ImportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_a_target_the_folder_itself_is_converted_and_ZooKeepers_files_stay()
+    public async Task Import_without_a_target_converts_the_directory_in_place_and_keeps_the_ZooKeeper_files()
     {
         using var folder = Recorded(Vectors.Names);
         var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", folder.Path);
@@ -68,7 +68,7 @@ public sealed class ImportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Logs_in_a_separate_folder_and_snapshots_compressed_with_gzip_are_read()
+    public async Task Import_reads_a_separate_dataLogDir_and_gzipped_snapshots()
     {
         using var folder = new TempFolder();
         Directory.CreateDirectory(folder["data/version-2"]);
@@ -105,7 +105,7 @@ public sealed class ImportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_command_that_serve_suggests_imports_all_data()
+    public async Task Serve_on_ZooKeeper_data_suggests_an_import_command_that_imports_all_of_it()
     {
         using var folder = new TempFolder();
         Directory.CreateDirectory(folder["data/version-2"]);
@@ -141,7 +141,7 @@ public sealed class ImportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_folder_of_a_running_ZooKeeper_is_refused()
+    public async Task Import_rejects_the_data_directory_of_a_running_ZooKeeper()
     {
         RealServer.IsNeeded();
         using var theirs = new TempFolder();

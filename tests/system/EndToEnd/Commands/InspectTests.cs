@@ -10,7 +10,7 @@ public sealed class InspectTests
     private static readonly Dictionary<string, string> Settings = new() { ["snapCount"] = "30" };
 
     [Fact(Timeout = 300_000)]
-    public async Task After_a_crash_the_whole_folder_is_shown_and_not_changed()
+    public async Task Inspect_shows_the_whole_data_directory_of_a_crashed_server_without_modifying_it()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await Killed(cancel);
@@ -66,7 +66,7 @@ public sealed class InspectTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_superblock_the_rest_is_still_shown()
+    public async Task Inspect_still_lists_the_journal_records_if_the_superblock_is_missing()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await Killed(cancel);
@@ -79,7 +79,7 @@ public sealed class InspectTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Any_flipped_sector_and_any_truncation_still_give_a_report()
+    public async Task Inspect_still_produces_a_report_whichever_file_is_corrupted_and_truncated()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await Killed(cancel);
@@ -97,7 +97,7 @@ public sealed class InspectTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_folder_of_a_running_server_and_a_folder_without_data_are_refused()
+    public async Task Inspect_rejects_a_data_directory_that_is_in_use_or_empty()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);

@@ -79,7 +79,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_timeout_also_ends_the_wait_for_a_server()
+    public async Task Lock_with_a_timeout_gives_up_if_no_server_is_reachable()
     {
         var cancel = TestContext.Current.CancellationToken;
         await _server.Kill();
@@ -87,7 +87,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task With_once_losing_the_lock_kills_all_process_groups_and_does_not_restart_the_program()
+    public async Task With_the_once_option_losing_the_lock_kills_all_process_groups_and_does_not_restart_the_program()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var network = new CuttableConnection(_server.Port);
@@ -120,7 +120,7 @@ public sealed class JobTests : IAsyncLifetime
     [InlineData("elect", Signals.Stop)]
     [InlineData("lock", Signals.Stop)]
     [InlineData("lock", Signals.Kill)]
-    public async Task The_program_ends_in_time_if_quorate_is_stopped_or_killed(string command, int signal)
+    public async Task If_quorate_is_suspended_or_killed_its_program_dies_before_the_next_holder_runs(string command, int signal)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var first = Start(command);
@@ -139,7 +139,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_program_ends_if_its_guard_is_killed()
+    public async Task The_program_run_under_a_lock_dies_if_the_guard_process_that_supervises_it_is_killed()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var first = Start("lock");
@@ -155,7 +155,7 @@ public sealed class JobTests : IAsyncLifetime
     /// a child of the program to die.
     /// </summary>
     [Fact(Timeout = 120_000)]
-    public async Task The_program_and_its_children_end_if_quorate_and_its_guard_are_killed_together()
+    public async Task The_program_and_its_children_die_if_quorate_and_its_guard_process_are_killed_together()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var command = Start("lock", program: "sleep 600 & echo $! >> \"$0\"; wait");
@@ -173,7 +173,7 @@ public sealed class JobTests : IAsyncLifetime
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_program_ends_in_time_if_the_network_is_cut(bool isGuardStopped)
+    public async Task If_the_holder_loses_the_network_its_program_dies_before_the_next_holder_runs(bool isGuardStopped)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var network = new CuttableConnection(_server.Port);
@@ -209,7 +209,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_program_ends_in_time_if_its_member_is_isolated()
+    public async Task If_the_lock_holders_server_is_partitioned_its_program_dies_before_the_next_holder_runs()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OnAnyLinks();

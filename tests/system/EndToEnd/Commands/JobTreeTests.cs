@@ -31,7 +31,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("kill -KILL -- -$holder", true)]
     [InlineData("pkill -KILL -P $holder -x 'quorate|dotnet'; kill -KILL $holder", false)]
     [InlineData("kill -KILL $(guard_of $holder)", false)]
-    public async Task The_session_is_closed_after_the_whole_tree_has_ended(string end, bool mayUseCgroup)
+    public async Task The_lock_is_released_only_after_all_descendants_of_the_program_have_exited(string end, bool mayUseCgroup)
     {
         if (!mayUseCgroup && Environment.IsPrivilegedProcess)
             await JobShell.NeedNamespaces();
@@ -43,7 +43,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("kill -STOP $holder; kill -KILL $guard $holder")]
     [InlineData("kill -STOP $guard; kill -KILL -- -$holder $guard")]
     [InlineData("kill -STOP -- -$holder; kill -KILL $guard")]
-    public async Task Without_a_cgroup_the_tree_ends_if_the_guard_is_killed_and_quorate_cannot_act(string end)
+    public async Task Without_a_cgroup_all_descendants_die_if_the_guard_is_killed_while_quorate_is_suspended_or_dead(string end)
     {
         if (Environment.IsPrivilegedProcess)
             await JobShell.NeedNamespaces();
@@ -74,7 +74,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     /// bystander too.
     /// </summary>
     [Fact]
-    public async Task Unrelated_orphans_are_reaped_on_exit_but_not_killed_when_the_guard_dies() =>
+    public async Task Orphans_outside_the_job_are_reaped_by_quorate_but_not_killed_when_the_guard_process_dies() =>
         Assert.Equal("137 ended runs", await shell.Run("""
             program older 'read x <go; (sleep 600 >/dev/null 2>&1 & echo $! >bystander)
                 for i in 1 2; do p=$(sleep 0.1 >/dev/null & echo $!); while [ -e /proc/$p ]; do sleep 0.05; done; done; echo >up'
@@ -83,7 +83,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """));
 
     [Fact]
-    public async Task Without_a_cgroup_a_process_that_keeps_changing_its_id_is_killed()
+    public async Task Without_a_cgroup_a_descendant_that_keeps_forking_and_exiting_is_still_killed()
     {
         if (Environment.IsPrivilegedProcess)
             await JobShell.NeedNamespaces();
@@ -100,7 +100,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     [Theory]
     [InlineData("kill -USR1 $holder; wait $holder; echo $?", "7")]
     [InlineData("kill -STOP $holder; kill -KILL $guard $holder; wait 2>/dev/null; until_ended $p; echo ended", "ended")]
-    public async Task A_job_is_supervised_when_no_process_or_thread_can_start(string end, string expected)
+    public async Task A_job_can_still_be_signalled_and_killed_when_the_process_limit_is_exhausted(string end, string expected)
     {
         await JobShell.NeedNamespaces();
         var output = await shell.Run($$"""
@@ -127,7 +127,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
-    public async Task The_guard_raises_its_own_priority_while_the_program_keeps_the_callers()
+    public async Task The_guard_process_raises_its_own_scheduling_priority_but_not_that_of_the_program()
     {
         var output = await shell.Run("""
             [ "$(nice -n -40 nice 2>/dev/null)" = -20 ] || { echo none; exit; }
@@ -157,7 +157,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     /// another user.
     /// </summary>
     [Fact]
-    public async Task An_unkillable_process_is_reported_and_keeps_the_session_open()
+    public async Task An_unkillable_process_is_reported_and_the_lock_stays_held_until_it_exits()
     {
         await JobShell.NeedNamespaces();
         Assert.Equal("124\n0", await shell.Run(JobShell.WithoutCgroup + """
@@ -170,7 +170,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
-    public async Task A_cgroup_ends_the_processes_of_other_users_and_is_removed()
+    public async Task Lock_uses_a_job_cgroup_to_kill_other_users_processes_and_then_removes_the_cgroup()
     {
         await JobShell.NeedNamespaces();
         var output = await shell.Run("""
@@ -254,7 +254,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     [Theory]
     [InlineData("")]
     [InlineData("setsid")]
-    public async Task Each_signal_reaches_the_program_once(string wrapper) => Assert.Equal(
+    public async Task Each_signal_to_quorate_lock_reaches_its_program_exactly_once(string wrapper) => Assert.Equal(
         "INT HUP INT QUIT USR2 TERM TERM USR2 PWR 40 0", await shell.Run($$"""
         program job 'for s in HUP INT QUIT USR2 TERM PWR 40; do trap "echo $s >>got" $s; done; echo >up
             until [ -e end ]; do sleep 0.02; done'

@@ -36,7 +36,7 @@ public sealed partial class LockDownTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
-    public async Task Every_recipe_works_and_another_user_can_change_none_of_its_znodes()
+    public async Task In_a_locked_down_cluster_every_recipe_works_and_other_users_cannot_modify_its_znodes()
     {
         await using (var setup = As(Billing, "auth::cdrwa"))
             await setup.CreateAsync("/billing/settings", cancellationToken: Cancel);
@@ -79,7 +79,7 @@ public sealed partial class LockDownTests : IAsyncLifetime
     [InlineData("lock", "/locks/a")]
     [InlineData("elect", "/elections/a")]
     [InlineData("register", "billing")]
-    public async Task A_command_protects_its_znodes(string command, string name)
+    public async Task With_the_acl_option_other_users_cannot_modify_the_znodes_of_a_job_command(string command, string name)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -127,7 +127,7 @@ public sealed partial class LockDownTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_new_password_keeps_the_access_to_persistent_znodes()
+    public async Task The_documented_password_rotation_keeps_znode_access_and_revokes_the_old_password()
     {
         await using (var before = As(Billing, "auth::cdrwa"))
             await before.Counter("/billing/counters/old").AddAsync(1, Cancel);

@@ -49,7 +49,7 @@ public sealed class MissingFeatureTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_fadvise_a_backup_succeeds_and_a_restart_says_what_it_needs()
+    public async Task Without_fadvise_backups_work_but_a_restart_fails_and_names_the_missing_system_call()
     {
         var cancel = TestContext.Current.CancellationToken;
         var library = await Compile(Failing("fadvise64", "ENOSYS"), cancel);
@@ -72,7 +72,7 @@ public sealed class MissingFeatureTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_control_sockets_an_ensemble_prints_its_ports()
+    public async Task Without_Unix_sockets_quorate_ensemble_still_starts_and_prints_its_client_ports()
     {
         var cancel = TestContext.Current.CancellationToken;
         var library = await Compile(NoUnixSockets, cancel);
@@ -94,7 +94,7 @@ public sealed class MissingFeatureTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_file_locks_a_server_warns()
+    public async Task Without_flock_the_server_warns_that_it_cannot_lock_its_data_directory()
     {
         var cancel = TestContext.Current.CancellationToken;
         var library = await Compile(Failing("flock", "ENOLCK"), cancel);

@@ -97,7 +97,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task An_operator_may_do_everything_with_znodes_without_a_password()
+    public async Task Znode_commands_with_the_dir_option_bypass_authentication_and_ACLs()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server =
@@ -126,7 +126,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_busiest_clients_and_znodes_are_shown()
+    public async Task Top_shows_the_request_counts_and_the_busiest_znode()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
@@ -157,7 +157,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Sessions_and_subtrees_are_ranked()
+    public async Task The_sessions_and_du_commands_list_the_largest_sessions_and_subtrees_first()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
@@ -226,7 +226,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_status_says_that_a_restart_would_refuse_the_configuration()
+    public async Task Status_warns_that_the_edited_config_file_would_make_a_restart_fail()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>());
@@ -261,7 +261,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Status_reports_restart_would_fail_before_a_problem_that_advises_a_restart()
+    public async Task Status_lists_an_invalid_config_above_a_problem_whose_remedy_is_a_restart()
     {
         await using var server = new QuorateProcess(new Dictionary<string, string>());
         await server.Start(TestContext.Current.CancellationToken);
@@ -271,7 +271,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_configuration_is_still_checked_when_the_working_folder_is_deleted()
+    public async Task Status_still_validates_the_config_after_the_servers_working_directory_is_deleted()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "a working folder cannot be deleted");
         var cancel = TestContext.Current.CancellationToken;
@@ -321,7 +321,7 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
-    public async Task The_status_says_that_the_others_would_refuse_a_member_after_its_restart()
+    public async Task Status_warns_that_edited_security_settings_would_make_peers_reject_the_member_after_a_restart()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();

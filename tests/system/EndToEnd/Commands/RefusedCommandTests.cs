@@ -49,14 +49,14 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     [InlineData("create -p /new/parent/", "not a valid path")]
     [InlineData("create -p /new/two/three/4/5/6/7/8/9", "would exceed")]
     [InlineData("quota /a/b/c/d/e/f --count 1", "would exceed")]
-    public async Task A_refused_create_leaves_no_ancestors(string line, string reason)
+    public async Task A_rejected_create_leaves_no_newly_created_parent_znodes_behind(string line, string reason)
     {
         await _client.EnsureExistsAsync("/a/b/c/d/e/f", TestContext.Current.CancellationToken);
         await AssertRefused(line, reason);
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_large_subtree_with_the_right_version_and_long_names_is_deleted()
+    public async Task Recursive_delete_with_a_matching_version_removes_a_large_subtree_with_long_paths()
     {
         await CreateChildren("/app/short", Many);
         await CreateChildren($"/app/{new string('x', 3000)}", Many);
@@ -65,7 +65,7 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_directory_that_is_too_long_to_list_is_deleted_with_progress()
+    public async Task Recursive_delete_removes_a_znode_with_too_many_children_to_list_and_prints_progress()
     {
         await _client.DisposeAsync();
         await _server.Kill();
@@ -104,7 +104,7 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task An_ACL_that_shuts_its_author_out_is_reported_as_set()
+    public async Task The_acl_command_reports_success_even_if_the_new_ACL_locks_the_caller_out()
     {
         await _client.EnsureExistsAsync("/a", TestContext.Current.CancellationToken);
         Assert.Equal((0, "ip:192.0.2.1:r\n", ""), await Run("acl /a ip:192.0.2.1:r"));

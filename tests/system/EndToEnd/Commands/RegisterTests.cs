@@ -31,7 +31,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task An_instance_is_listed_while_its_port_accepts_and_removed_before_its_program_gets_SIGTERM()
+    public async Task An_instance_is_ready_while_its_port_is_open_and_is_deregistered_before_its_program_gets_SIGTERM()
     {
         using var command = Start(
             "trap 'echo stopping' TERM; echo started; until [ -e \"$0\" ]; do sleep 0.05; done; exit 4",
@@ -50,7 +50,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_check_decides_whether_the_instance_is_ready_and_a_crash_removes_it()
+    public async Task An_HTTP_health_check_sets_an_instances_readiness_and_a_program_crash_deregisters_it()
     {
         using var page = new HttpListener { Prefixes = { $"http://127.0.0.1:{_port}/" } };
         page.Start();
@@ -75,7 +75,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Register_uses_its_credentials_and_killing_it_stops_the_program_and_deregisters_it()
+    public async Task Register_authenticates_with_the_auth_option_and_on_SIGKILL_stops_and_deregisters_its_program()
     {
         await _client.AddAuthAsync("digest", "app:secret"u8.ToArray(), Cancel);
         while (await _client.ExistsAsync($"/services/{_service}", Cancel) is null)
@@ -133,7 +133,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
 
     /// <summary>The program is a script that waits for its child, so Ctrl-C has to reach both.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task In_a_terminal_input_and_Ctrl_Z_work_and_Ctrl_C_arrives_after_deregistration()
+    public async Task Register_in_a_terminal_forwards_input_and_Ctrl_Z_and_delays_Ctrl_C_until_after_deregistration()
     {
         using var listener = Listen();
         Assert.Equal("yes\nState:\tT\nlisted 0, drained 1", await shell.Run($$"""

@@ -28,7 +28,7 @@ public sealed class StopTests(JobShell shell) : IClassFixture<JobShell>
         $LOCK ./daemon & leader=$!; read <up; watched $QUORATE lock $JOB -- true &
         until [ $($QUORATE ls $JOB | wc -l) = 2 ]; do sleep 0.05; done; stop TERM; kill $leader; wait 2>/dev/null
         """, "signal 15")]
-    public async Task A_command_dies_of_a_signal_only_if_that_signal_stopped_it(string script, string end)
+    public async Task A_commands_wait_status_distinguishes_death_by_signal_from_a_normal_exit(string script, string end)
     {
         Tools.NeedPerl();
         Assert.Equal(end, await shell.Run(Prelude + script));

@@ -17,7 +17,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact(Timeout = 480_000)]
-    public async Task A_deleted_subtree_comes_back_with_its_data_and_ACLs_while_the_server_runs()
+    public async Task A_deleted_subtree_can_be_restored_with_its_data_and_ACLs_without_stopping_the_server()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedJq();

@@ -12,19 +12,19 @@ public sealed class AnomalyTests
     private static readonly Access Created = Register(0, 1, Written, 10, 0, Access.Absent), Changed = Register(2, 5, Written, 11, 1);
 
     [Fact]
-    public void A_read_may_be_old_only_while_the_write_is_pending() =>
+    public void The_checker_reports_a_stale_read_unless_the_read_overlaps_the_write() =>
         Check("linearizable", [Created, Changed], Register(4, 7, Read, 10, 0), Register(6, 7, Read, 10, 0), Changed);
 
     [Fact]
-    public void An_acknowledged_write_is_not_lost() =>
+    public void The_checker_reports_a_lost_acknowledged_write() =>
         Check("linearizable", [Created, Changed], Register(6, 7, Written, 12, 2), Register(6, 7, Written, 12, 1), Changed);
 
     [Fact]
-    public void A_write_succeeds_only_at_the_expected_version() =>
+    public void The_checker_reports_a_conditional_write_that_succeeds_despite_a_version_mismatch() =>
         Check("linearizable", [Created, Changed], Register(6, 7, Written, 12, 2, 1), Register(6, 7, Written, 12, 2, 0));
 
     [Fact]
-    public void A_write_is_refused_only_at_another_version() =>
+    public void The_checker_reports_a_conditional_write_that_is_rejected_despite_a_matching_version() =>
         Check("linearizable", [Created, Changed], Register(6, 7, Refused, 12, 0, 0), Register(6, 7, Refused, 12, 0, 1), Created, Changed);
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class AnomalyTests
     [Theory]
     [InlineData("not linearizable", false)]
     [InlineData("two values", true)]
-    public void A_read_returns_the_value_of_its_version(string rule, bool isLocal)
+    public void The_checker_reports_a_read_whose_value_does_not_match_its_version(string rule, bool isLocal)
     {
         var read = Register(6, 7, isLocal ? LocalRead : Read, 11, 1);
         Check(rule, [Created, Changed], read, read with { Value = 99 }, Changed);
@@ -49,7 +49,7 @@ public sealed class AnomalyTests
     /// correct history, the minimized report might not contain a real violation.
     /// </summary>
     [Fact]
-    public void Each_part_of_a_linearizable_history_is_a_valid_excerpt() =>
+    public void In_excerpt_mode_the_checker_accepts_every_subset_of_a_linearizable_history() =>
         Gen.Select(Gen.Enum<AccessKind>(), Gen.Int[0, 4], Gen.Int[0, 4], Gen.Bool).Array[0, 30].Sample(steps =>
         {
             List<Access> all = [Created], part = [];
@@ -78,7 +78,7 @@ public sealed class AnomalyTests
     }
 
     [Fact]
-    public void Guarded_writes_take_effect_in_the_order_of_their_tokens()
+    public void The_checker_reports_lease_guarded_writes_that_are_lost_or_out_of_fencing_token_order()
     {
         var (successor, former) = (At(0, 5, new GuardedWrite("/e", 2, 5)), At(1, 6, new GuardedWrite("/e", 1, 4)));
         Check("after its successor", [successor], former, former with { Version = 6 }, successor);
@@ -86,7 +86,7 @@ public sealed class AnomalyTests
     }
 
     [Fact]
-    public void Only_another_session_may_read_an_older_version()
+    public void A_local_read_may_miss_another_sessions_write_but_not_its_own()
     {
         var stale = Register(6, 7, LocalRead, 10, 0);
         Check("older version", [Created, Changed], stale, stale with { Session = Changed.Session }, Changed);

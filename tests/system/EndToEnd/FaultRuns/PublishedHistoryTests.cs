@@ -18,7 +18,7 @@ public sealed class PublishedHistoryTests
         new(""":process (?<client>\d+), :type :(?<type>\w+), :f :(?<verb>\w+), :key "(?<key>\w+)", :value (nil|"(?<value>.*)")""");
 
     [Fact]
-    public void The_search_agrees_with_all_108_published_verdicts()
+    public void The_linearizability_checker_agrees_with_Porcupine_on_all_108_published_histories()
     {
         var files = Unpack();
         var published = files["verdicts.tsv"].Select(line => line.Split('\t')).Select(row => (File: row[0], (bool?)bool.Parse(row[1])));

@@ -45,7 +45,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_console_shows_health_services_and_subtrees_and_explains_what_it_cannot_show()
+    public async Task The_console_shows_health_services_and_subtrees_and_flags_disabled_or_stale_data()
     {
         var cancel = TestContext.Current.CancellationToken;
         foreach (var path in (string[])["/services", "/services/billing", "/services/orders"])
@@ -84,7 +84,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_graphs_show_the_rate_of_reads_and_no_latency_of_reads()
+    public async Task The_console_graphs_read_and_write_rates_but_only_write_latency()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var browser = await Browser.Open($"http://localhost:{_port}/", Path.Combine(_server.Folder, "browser"), cancel);
@@ -115,7 +115,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_page_reads_the_layouts_of_kazoo_and_Curator()
+    public async Task The_locks_page_recognizes_kazoo_locks_and_Curator_leader_latches()
     {
         var cancel = TestContext.Current.CancellationToken;
         await _client!.CreateAsync("/kazoo", cancellationToken: cancel);
@@ -127,7 +127,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Names_and_data_are_shown_as_text_and_unreadable_data_is_hidden()
+    public async Task The_console_escapes_HTML_in_znode_names_and_data_and_hides_ACL_protected_data()
     {
         var cancel = TestContext.Current.CancellationToken;
         const string Markup = "<img src=x onerror=alert(1)>";

@@ -11,7 +11,7 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 public sealed class CuratorServersTests
 {
     [Fact(Timeout = 300_000)]
-    public async Task Curator_keeps_its_servers_through_a_restart_after_a_member_was_added_with_a_client_port()
+    public async Task Curator_keeps_its_connection_string_when_a_member_with_a_client_port_is_added_and_a_server_restarts()
     {
         Tools.NeedCurator();
         var cancel = TestContext.Current.CancellationToken;

@@ -21,7 +21,7 @@ public sealed class DiagramTests : IDisposable
     [Theory]
     [InlineData("naive.html", @"^cut holder .* Client \d takes over while client \d still leads")]
     [InlineData("lease.html", @"^cut holder .* it has reached its fence\. Client \d acquires a lease")]
-    public async Task The_diagram_opens_at_the_first_takeover_and_lists_it(string page, string events)
+    public async Task The_diagram_initially_shows_the_events_around_the_first_change_of_lease_holder(string page, string events)
     {
         await using var browser = await DrawAsInGuide(page);
         await browser.Until("document.querySelector('#picture .msg') !== null", Cancel);

@@ -57,7 +57,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     }
 
     [Fact]
-    public async Task The_Java_client_works_over_TLS_as_without()
+    public async Task The_Java_client_test_program_also_passes_over_TLS()
     {
         Need();
         Tools.NeedNetty();

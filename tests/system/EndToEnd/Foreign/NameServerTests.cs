@@ -10,13 +10,13 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 public sealed class NameServerTests
 {
     [Fact]
-    public Task Slow_DNS_dead_addresses_and_a_late_record_for_the_own_host_only_cause_delays() => Run("slow_names.py");
+    public Task Slow_DNS_dead_addresses_and_late_DNS_records_cause_delays_but_no_failures() => Run("slow_names.py");
 
     [Fact]
     public Task A_stale_DNS_address_is_skipped_and_a_duplicate_server_id_is_reported() => Run("stale_addresses.py");
 
     [Fact]
-    public Task A_bindable_address_is_not_assumed_to_be_local() => Run("foreign_addresses.py");
+    public Task A_server_does_not_treat_an_address_as_its_own_just_because_it_can_bind_it() => Run("foreign_addresses.py");
 
     private static async Task Run(string script)
     {

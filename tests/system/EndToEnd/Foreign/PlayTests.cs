@@ -52,7 +52,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     [InlineData(Phone, true)]
     [InlineData(Laptop, true, Explicit = true)]
     [InlineData(Phone, false, Explicit = true)]
-    public async Task Every_story_plays_to_the_end_and_matches_the_native_runs_digest(int width, bool usesKeys)
+    public async Task Every_story_plays_to_the_end_in_the_browser_and_replays_identically_outside_it(int width, bool usesKeys)
     {
         await Prepare(width);
         await Navigate("#services@0");
@@ -80,7 +80,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     [InlineData(1366, 650)]
     [InlineData(Phone, 667)]
     [InlineData(Phone, Height)]
-    public async Task The_ledgers_and_their_captions_are_seen_without_scrolling(int width, int height)
+    public async Task The_leader_storys_ledger_panels_are_visible_without_scrolling(int width, int height)
     {
         await _browser.Emulate(width, height, isDark: false, reducesMotion: false, Cancel);
         await Navigate("#leader@0");
@@ -129,14 +129,14 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     [InlineData("#<img src=x>", "'<img src=x>' is not a story")]
     [InlineData("#turns/0:next/0.1:next@1", "proposes no move")]
     [InlineData("#turns@1e9", "not a time from 0 to 600 s")]
-    public async Task A_wrong_link_is_explained_as_text(string link, string message)
+    public async Task An_invalid_story_link_shows_an_HTML_escaped_error_message(string link, string message)
     {
         await Navigate(link);
         Assert.Contains(message, await Text("#sentence"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Each_control_has_a_name_and_each_text_a_translation()
+    public async Task Every_control_has_an_accessible_name_and_every_text_has_a_Chinese_translation()
     {
         await Navigate("#registry@0");
         var names = await Names();

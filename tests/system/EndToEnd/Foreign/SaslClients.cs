@@ -130,7 +130,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
-    public void A_principal_without_a_key_is_refused_at_the_start()
+    public void Startup_fails_if_the_keytab_has_no_key_for_the_servers_principal()
     {
         Tools.NeedKerberos();
         var file = _folder.Write("server.jaas", $"Server {{ {Kerberos(realm.ServerKeys, "zookeeper/elsewhere")}; }};");

@@ -22,7 +22,7 @@ public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, Undisturb
 
     /// <summary>A control experiment that compares ZooKeeper with itself, so any difference is a bug in the test harness.</summary>
     [Fact]
-    public async Task ZooKeeper_answers_like_another_ZooKeeper()
+    public async Task ZooKeeper_gives_identical_replies_when_the_same_operations_run_twice()
     {
         var real = new TcpTarget((await ((IServerFixture)zookeeper).Server()).Port);
         Compare(real, real);
@@ -33,7 +33,7 @@ public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, Undisturb
     /// children. Quorate does not. See kernel/docs/semantics.md#differences-from-zookeeper.
     /// </summary>
     [Fact]
-    public async Task Only_ZooKeeper_treats_a_container_with_the_ephemeral_flag_as_ephemeral_until_its_multi_ends()
+    public async Task Unlike_ZooKeeper_one_multi_can_create_a_container_with_the_ephemeral_flag_and_its_child()
     {
         var real = new TcpTarget((await ((IServerFixture)zookeeper).Server()).Port);
         var ours = new TcpTarget((await ((IServerFixture)quorate).Server()).Port);

@@ -52,7 +52,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         && remedy.Contains("The first port in its server line must be its peer port", StringComparison.Ordinal));
 
     [Fact]
-    public async Task A_member_without_its_client_port_is_not_ready()
+    public async Task A_member_that_cannot_bind_its_client_port_fails_the_readiness_check()
     {
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
         using var taken = new TcpListener(IPAddress.Loopback, 0);
@@ -71,7 +71,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public void The_restart_check_rejects_a_clientPortAddress_that_excludes_the_listed_client_host()
+    public void A_restart_is_predicted_to_fail_if_clientPortAddress_conflicts_with_the_member_list()
     {
         var member = _operator[3];
         var listed = new MemberList([new(new(3), member.Address, "192.0.2.1:2181", false)], IsReconfigured: true);
@@ -94,7 +94,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_port_conflict_after_a_reconfig_is_fixed_by_following_the_startup_error()
+    public async Task The_startup_error_for_an_occupied_client_port_gives_advice_that_works_after_a_reconfig()
     {
         var member = _operator[3];
         await _operator.Reconfigure(at: 3, member.Line);

@@ -76,7 +76,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData("add", "server.4=0.0.0.0:2888:3888;2181", "uses a wildcard address")]
     [InlineData("replace", "4", "is not a member")]
-    public async Task Adding_a_server_by_a_wildcard_address_or_by_replace_is_rejected(string verb, string argument, string reason)
+    public async Task Members_add_rejects_a_wildcard_address_and_replace_rejects_a_non_member(string verb, string argument, string reason)
     {
         await _operator[4].Start();
         var message = await _operator.Refused(at: 1, "members", verb, argument);
@@ -123,7 +123,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Members_add_rejects_a_server_with_different_access_settings()
+    public async Task Members_add_rejects_a_server_whose_access_control_settings_differ_from_the_clusters()
     {
         _operator[4].Settings["skipACL"] = "yes";
         await _operator[4].Start();
@@ -269,7 +269,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_restored_alone_from_a_backup_is_told_to_wipe_its_data_and_be_replaced()
+    public async Task If_only_one_member_is_restored_from_a_backup_status_advises_wiping_and_replacing_it()
     {
         var (cancel, backup) = (TestContext.Current.CancellationToken, _operator[3].Files["backup"]);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "snapshot", "--to", backup)).Code);
@@ -296,7 +296,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Members_add_warns_about_a_loopback_client_address_on_a_named_host()
+    public async Task Members_add_warns_if_the_client_address_is_loopback_but_the_peer_address_is_a_host_name()
     {
         await _operator[4].Start();
         // Quorate treats "127.1" as a host name, yet it resolves to the loopback address without DNS.

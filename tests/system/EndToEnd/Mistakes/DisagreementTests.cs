@@ -21,7 +21,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Fact]
-    public async Task Status_reports_that_quorate_closed_is_set_on_only_some_members()
+    public async Task Status_reports_that_only_some_members_require_authentication()
     {
         foreach (var machine in Three.Take(2))
             (machine.Settings["quorate.closed"], machine.Settings["DigestAuthenticationProvider.superDigest"]) = ("true", Super);
@@ -34,7 +34,7 @@ public sealed class DisagreementTests : IAsyncDisposable
 
     [Theory]
     [InlineData("quorate.maxZnodes", 16), InlineData("quorate.maxSessions", 1)]
-    public async Task A_limit_that_is_reached_is_a_problem_unless_it_is_being_changed(string key, int limit)
+    public async Task Status_fails_when_a_limit_is_reached_unless_the_changing_option_names_it(string key, int limit)
     {
         foreach (var machine in Three)
             machine.Settings[key] = $"{limit}";
@@ -48,7 +48,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_limit_that_would_be_reached_under_another_leader_is_a_problem()
+    public async Task Status_reports_a_followers_lower_znode_limit_that_would_be_reached_if_it_became_leader()
     {
         (_operator[1].Settings["quorate.priority"], _operator[3].Settings["quorate.maxZnodes"]) = ("1", "16");
         await _operator.StartThree();
@@ -63,7 +63,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Theory]
     [InlineData("quorate.maxEphemeralsPerSession"), InlineData("quorate.maxMultiOperations"), InlineData("quorate.maxPathLevels")]
     [InlineData("quorate.maxAclEntries"), InlineData("quorate.maxBytesPerAcl"), InlineData("quorate.electionTimeout")]
-    public async Task Status_reports_a_mismatch_in_settings_that_depend_on_which_member_leads(string key)
+    public async Task Status_reports_that_members_disagree_on_a_request_limit_or_the_election_timeout(string key)
     {
         _operator[3].Settings[key] = "2000";
         await _operator.StartThree();
@@ -73,7 +73,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Theory]
     [InlineData("client.portUnification", "true"), InlineData("quorate.linearizableReads", "true"), InlineData("tickTime", "1000")]
     [InlineData("extendedTypesEnabled", "false")]
-    public async Task A_mismatch_in_client_facing_settings_fails_status_unless_declared_as_changing(string key, string value)
+    public async Task Status_fails_on_differing_client_settings_unless_the_changing_option_names_them(string key, string value)
     {
         foreach (var machine in Three)
         {
@@ -89,7 +89,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Theory]
     [InlineData("secureClientPort", "0", "restart-moves-port"), InlineData("clientPort", "0", "restart-moves-port")]
     [InlineData("quorate.maxZnodes", "16", "limit-reached")]
-    public async Task A_config_edit_that_would_reject_clients_fails_status_unless_declared_as_changing(string key, string to, string code)
+    public async Task Status_fails_if_a_pending_config_edit_would_lock_clients_out(string key, string to, string code)
     {
         foreach (var machine in Three)
         {
@@ -108,7 +108,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_standalone_server_gets_advice_on_growing_and_on_keeping_its_id()
+    public async Task A_standalone_server_explains_how_to_add_members_and_warns_if_a_config_edit_changes_its_id()
     {
         var machine = _operator[3];
         (machine.Lines, machine.ChecksRestart) = ([3], true);
@@ -124,7 +124,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_folder_in_the_place_of_a_file_is_reported_before_and_at_the_restart()
+    public async Task A_directory_in_place_of_the_pid_file_is_reported_by_status_and_prevents_a_restart()
     {
         await _operator.SetUp();
         File.Delete(Path.Combine(_operator[3].Data, "quorate.pid"));
@@ -135,7 +135,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_wiped_member_that_formed_its_own_cluster_is_wiped_again_and_replaced()
+    public async Task Status_advises_wiping_and_replacing_a_member_that_accidentally_formed_its_own_cluster()
     {
         await _operator.SetUp();
         await _operator[3].Empty();
@@ -154,7 +154,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_at_its_connection_limit_fails_status_unless_maxCnxns_is_changing()
+    public async Task Status_fails_at_a_members_connection_limit_unless_the_changing_option_names_maxCnxns()
     {
         _operator[1].Settings["maxCnxns"] = "1";
         await _operator.StartThree();
@@ -165,7 +165,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Status_changing_exempts_only_the_named_keys()
+    public async Task The_changing_option_of_status_suppresses_only_problems_about_the_named_settings()
     {
         await _operator.StartThree();
         await Passes();
@@ -289,7 +289,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     /// </summary>
     [Theory]
     [InlineData("AAA", false), InlineData("AB", false), InlineData("ABB", true), InlineData("cdd", false), InlineData("Ac", true)]
-    public void Member_certificates_agree_if_they_share_one_trust_anchor_or_are_each_self_signed(string letters, bool differ)
+    public void Member_certificates_must_share_a_root_CA_or_be_individually_self_signed(string letters, bool differ)
     {
         using Certificates root = new("CN=root"), c = new("CN=c", root), d = new("CN=d", root);
         var keys = new Dictionary<char, string> { ['A'] = Certificates.SelfSignedPem(365), ['B'] = Certificates.SelfSignedPem(365) };
@@ -306,7 +306,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [InlineData("ssl.quorum.hostnameVerification", "does not match")]
     [InlineData("ssl.quorum.trustStore.location", "was not issued by a trusted")]
     [InlineData("ssl.quorum.trustStore.location", "was not issued by a trusted", "trust")]
-    public async Task A_restart_that_would_refuse_another_member_is_reported(string key, string words, string newStore = "fewer")
+    public async Task Status_warns_if_a_restart_would_reject_a_peer_certificate(string key, string words, string newStore = "fewer")
     {
         using Certificates common = new(extraDays: 300), other = new("CN=other", extraDays: 300);
         common.IssuesUntil = other.IssuesUntil = DateTimeOffset.UtcNow.AddDays(200);
@@ -332,7 +332,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_with_a_wildcard_host_checks_a_new_certificate_against_its_listed_host()
+    public async Task A_member_listening_on_a_wildcard_address_validates_a_new_certificate_against_its_advertised_host()
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         _operator[3].OwnHost = "0.0.0.0";
@@ -363,7 +363,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_certificate_from_a_CA_that_only_one_member_trusts_blocks_restarts_even_during_a_rotation()
+    public async Task Status_forbids_a_restart_with_a_certificate_that_peers_do_not_trust_even_during_a_CA_rotation()
     {
         using Certificates issuer = new(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) },
             other = new("CN=other", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
@@ -408,7 +408,7 @@ public sealed class DisagreementTests : IAsyncDisposable
 
     [Theory]
     [InlineData("key"), InlineData("another")]
-    public async Task Status_checks_a_client_port_certificate_that_only_a_restart_would_load(string file)
+    public async Task Status_warns_that_a_restart_would_load_a_client_port_certificate_from_another_CA(string file)
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         _operator[3].ChecksRestart = true;
@@ -442,7 +442,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_unshared_peer_secret_blocks_restarts_even_during_a_rotation()
+    public async Task Status_forbids_a_restart_with_a_peer_secret_that_no_other_member_has_even_during_a_rotation()
     {
         foreach (var machine in Three)
         {
@@ -461,7 +461,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     /// </summary>
     [Theory]
     [InlineData("elsewhere", true, "does not match 127.0.0.1"), InlineData("localhost", false, "was not issued by a trusted CA")]
-    public async Task A_certificate_that_members_would_refuse_is_reported_before_they_use_it(string host, bool isTrusted, string words)
+    public async Task Status_reports_a_bad_peer_certificate_before_peer_TLS_is_enabled(string host, bool isTrusted, string words)
     {
         using Certificates issuer = new(), other = new("CN=other");
         var machine = _operator[1];
@@ -500,7 +500,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
-    public void The_console_guide_exempts_its_own_settings_during_the_rolling_restart()
+    public void The_console_guide_passes_the_setting_it_changes_to_the_changing_option_of_status()
     {
         var guide = Repository.Documents.MarkdownFile.Of("hosts/docs/operating/console.md");
         var problem = Assert.Single(SettingRules.Differences([Member(1, ""), Member(2, guide.Blocks("properties").Single())]));

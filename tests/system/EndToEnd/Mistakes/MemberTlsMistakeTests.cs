@@ -14,7 +14,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Fact]
-    public async Task With_TLS_wiped_founders_report_a_later_member_as_an_unknown_server()
+    public async Task With_TLS_a_cluster_recreated_from_wiped_disks_reports_a_leftover_member_as_an_unknown_server()
     {
         UseTls();
         await _operator.SetUp();
@@ -29,7 +29,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public async Task Status_reports_a_server_of_a_previous_cluster_that_contacts_only_other_members(bool usesTls)
+    public async Task Status_reports_a_leftover_server_of_an_old_cluster_even_on_a_member_that_it_never_contacts(bool usesTls)
     {
         if (usesTls)
             UseTls();
@@ -47,7 +47,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task With_TLS_a_member_that_missed_an_addition_reports_an_unknown_server_and_advises_no_restore()
+    public async Task With_TLS_a_member_that_was_down_during_members_add_reports_the_new_server_without_advising_a_restore()
     {
         UseTls();
         await _operator.SetUp();
@@ -177,7 +177,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 
     [Theory]
     [InlineData("its disk is full or failing"), InlineData("and this member disagree on skipACL")]
-    public async Task With_TLS_members_add_rolls_back_when_the_new_server_turns_out_to_be_unfit(string reason)
+    public async Task With_TLS_members_add_rolls_back_if_the_new_server_has_a_bad_disk_or_different_access_settings(string reason)
     {
         UseTls();
         await _operator.SetUp();

@@ -23,7 +23,7 @@ public sealed class MissingMemberTests : IAsyncDisposable
     /// and ports.
     /// </summary>
     [Fact]
-    public async Task The_probe_for_readiness_names_the_members_that_are_missing_for_a_majority()
+    public async Task Without_a_quorum_the_readiness_probe_lists_the_unreachable_members()
     {
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
         for (var id = 1; id <= 3; id++)

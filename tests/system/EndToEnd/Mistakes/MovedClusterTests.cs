@@ -14,7 +14,7 @@ public sealed class MovedClusterTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Fact]
-    public async Task A_moved_cluster_is_healthy_publishes_its_new_addresses_and_replaces_a_disk()
+    public async Task A_cluster_moved_to_new_addresses_publishes_them_and_can_still_replace_a_lost_disk()
     {
         await ReconfigureAndMove();
         await _operator.StartThree();
@@ -30,7 +30,7 @@ public sealed class MovedClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_that_had_no_line_during_the_move_is_reported_and_gets_its_address_later()
+    public async Task A_member_left_out_of_a_cluster_move_is_reported_as_unreachable_and_can_rejoin_with_members_add()
     {
         await ReconfigureAndMove();
         for (var id = 1; id <= 2; id++)

@@ -15,7 +15,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
     [Theory]
     [InlineData("127.0.0.1", "127.0.0.1", "restart-wrong-line")]
     [InlineData("0.0.0.0", "0.0.0.0", "restart-moves-port"), InlineData("127.0.0.1", "[::]", "restart-moves-port")]
-    public async Task Changing_a_members_own_peer_port_fails_status_unless_declared_as_changing(string from, string to, string code)
+    public async Task Status_fails_on_an_edited_peer_port_unless_the_changing_option_names_it(string from, string to, string code)
     {
         (_operator[1].OwnHost, _operator[1].ChecksRestart) = (from, true);
         await _operator.SetUp();
@@ -27,7 +27,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_wrong_host_in_the_own_line_of_a_member_that_listens_on_all_addresses_is_reported()
+    public async Task Status_reports_a_wrong_host_in_a_members_own_server_line_even_with_quorumListenOnAllIPs()
     {
         (_operator[3].Settings["quorumListenOnAllIPs"], _operator[3].ChecksRestart) = ("true", true);
         await _operator.SetUp();
@@ -57,7 +57,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
     /// </summary>
     [Theory]
     [InlineData(1, "127.0.0.1", "true"), InlineData(3, "127.0.0.1", "true"), InlineData(3, "0.0.0.0", "false")]
-    public async Task Status_reports_narrowing_the_peer_listener_to_an_address_that_no_member_uses(int id, string host, string listensOnAll)
+    public async Task Status_warns_if_a_restart_would_stop_listening_where_peers_connect(int id, string host, string listensOnAll)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs 127.0.0.2");
         var machine = _operator[id];

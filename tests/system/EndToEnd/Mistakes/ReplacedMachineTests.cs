@@ -37,7 +37,7 @@ public sealed class ReplacedMachineTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Client_addresses_that_no_server_line_has_are_reported_and_can_be_removed()
+    public async Task Client_addresses_in_the_member_list_but_not_in_the_config_file_are_reported_and_can_be_removed()
     {
         MemberMachine[] machines = [_operator[1], _operator[2], _operator[3]];
         await Run(at: 1, ["members", "add", "--wait", "120", .. machines.Select(static it => $"{it.Line};{it.ClientPort}")]);

@@ -45,7 +45,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task Status_reports_a_peer_secret_mismatch_first(int at)
+    public async Task Status_lists_a_peer_secret_mismatch_before_all_other_problems(int at)
     {
         _operator[3].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[3].Start();
@@ -128,7 +128,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 
     [Theory]
     [InlineData(3), InlineData(4)]
-    public async Task A_server_that_once_ran_standalone_reports_mixed_clusters_until_it_is_wiped(int id)
+    public async Task A_server_with_data_from_a_standalone_run_reports_a_cluster_mismatch_until_it_is_wiped(int id)
     {
         var (machine, lines) = (_operator[id], _operator[id].Lines);
         await machine.Empty();
@@ -209,7 +209,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     /// missing secret, and not that outdated failure.
     /// </summary>
     [Fact]
-    public async Task Status_does_not_call_a_member_unreachable_right_after_it_starts_without_its_secret()
+    public async Task Status_reports_a_member_just_restarted_without_its_secret_as_misconfigured_and_not_unreachable()
     {
         await _operator[3].Stop();
         await _operator.Finds(at: 1, "member-unreachable", member: 3);
@@ -334,7 +334,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_started_on_its_replaced_volume_does_not_serve_until_the_current_one_is_mounted()
+    public async Task A_replaced_member_restarted_on_its_old_disk_does_not_serve_until_its_new_disk_is_mounted()
     {
         await _operator[3].Stop();
         var (present, former) = (_operator[3].Data, _operator[3].Files["former"]);
@@ -452,7 +452,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_with_a_copy_of_another_members_data_is_wiped_and_replaced()
+    public async Task A_member_with_a_copy_of_another_members_data_is_told_to_wipe_it_and_be_replaced()
     {
         await CopyToThird(_operator[2]);
         await _operator[2].Start();
@@ -478,7 +478,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Status_advice_corrects_a_new_disk_with_the_myid_of_a_stopped_member()
+    public async Task Status_explains_how_to_fix_a_wiped_server_that_was_given_a_stopped_members_myid()
     {
         await StartThirdAsSecond();
         await _operator.Recovers(at: 1, "write myid", "start", "replace");
@@ -496,7 +496,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_member_with_another_clusters_data_is_wiped_and_replaced(int at)
+    public async Task A_member_with_another_clusters_data_is_told_to_wipe_it_and_be_replaced(int at)
     {
         await using (var other = new LiteralOperator())
         {
@@ -509,7 +509,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_foreign_server_with_a_stopped_members_id_is_reported_as_misplaced()
+    public async Task Status_reports_a_server_from_another_cluster_that_claims_a_stopped_members_id_at_a_different_address()
     {
         await using var other = new LiteralOperator();
         await other.SetUp();
@@ -524,7 +524,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Status_reports_mixed_clusters_when_a_wiped_majority_starts_over_without_a_later_member()
+    public async Task Status_reports_two_clusters_when_wiped_members_bootstrap_again_while_an_old_member_still_runs()
     {
         await _operator[4].Start();
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);

@@ -42,7 +42,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Joiners_that_copied_a_standalone_server_stay_non_members_after_it_is_wiped()
+    public async Task Servers_waiting_to_join_a_standalone_server_remain_non_members_when_that_server_is_wiped()
     {
         _operator[1].Lines = [1];
         await _operator[1].Start();
@@ -140,7 +140,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_founder_with_standalone_data_is_told_to_wipe_it()
+    public async Task An_initial_cluster_member_with_data_from_a_standalone_run_is_told_to_wipe_it()
     {
         _operator[3].Lines = [];
         await _operator[3].Start();

@@ -53,7 +53,7 @@ public sealed class SingleServerMistakeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_errors_of_commands_name_their_options_and_not_the_API()
+    public async Task Command_errors_refer_to_command_line_options_instead_of_client_library_settings()
     {
         await using var server = await RunningServer.Start(_folder["data"], Cancel);
         var address = $"127.0.0.1:{server.Port}";

@@ -42,7 +42,7 @@ public sealed partial class AlertTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 600_000)]
-    public async Task The_alerts_about_an_ensemble_fire_and_the_status_names_a_frozen_member()
+    public async Task Cluster_health_alerts_fire_and_status_reports_a_suspended_member()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedPrometheus();
@@ -105,7 +105,7 @@ public sealed partial class AlertTests
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task Nearly_full_memory_budgets_fire_alerts_but_are_only_notes_in_status()
+    public async Task Nearly_exhausted_memory_budgets_fire_alerts_without_making_status_fail()
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedPrometheus();

@@ -29,7 +29,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task One_member_becomes_three_then_five_then_three_and_a_lost_disk_is_replaced()
+    public async Task Autopilot_scales_a_cluster_up_and_down_and_replaces_a_lost_disk()
     {
         var cancel = TestContext.Current.CancellationToken;
         WriteCertificates();
@@ -61,7 +61,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task A_voter_restarts_without_its_line_or_myid_and_the_members_file_changes_roles_but_not_addresses()
+    public async Task Autopilot_lets_a_voter_restart_while_its_removal_is_pending_and_applies_role_but_not_address_edits()
     {
         var cancel = TestContext.Current.CancellationToken;
         WriteCertificates();
@@ -85,7 +85,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task A_cluster_that_has_grown_is_moved_and_then_restored_as_the_guides_say()
+    public async Task A_cluster_grown_by_autopilot_can_be_moved_to_new_addresses_and_restored_from_a_backup()
     {
         var cancel = TestContext.Current.CancellationToken;
         WriteCertificates();
@@ -109,7 +109,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task A_file_that_names_only_new_servers_moves_the_cluster_to_them()
+    public async Task Autopilot_migrates_the_cluster_when_the_members_file_lists_only_new_servers()
     {
         var cancel = TestContext.Current.CancellationToken;
         WriteCertificates();

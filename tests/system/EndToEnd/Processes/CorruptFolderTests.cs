@@ -10,7 +10,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 public sealed class CorruptFolderTests
 {
     [Fact(Timeout = 300_000)]
-    public async Task Corrupt_files_are_set_aside_can_be_restored_and_are_deleted_after_the_repair()
+    public async Task A_corrupt_member_keeps_a_restorable_copy_of_its_files_until_it_has_been_repaired()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -46,7 +46,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_cluster_that_lost_its_tail_marks_is_recovered_by_the_lost_majority_procedure()
+    public async Task A_cluster_whose_tailmark_files_were_all_deleted_can_be_recovered_with_snapshot_and_restore()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -77,7 +77,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_single_server_that_lost_its_newest_segment_needs_an_unconfirmed_restore()
+    public async Task A_single_server_missing_its_newest_journal_segment_can_only_be_restored_with_the_unconfirmed_option()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -108,7 +108,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_server_without_its_journal_and_its_tail_mark_continues_only_from_a_restored_backup()
+    public async Task A_server_whose_journal_and_tailmark_files_are_lost_refuses_to_start_until_restored_from_a_backup()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
@@ -133,7 +133,7 @@ public sealed class CorruptFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Status_reports_set_aside_files_and_their_journal_can_be_restored_despite_a_corrupt_snapshot()
+    public async Task After_snapshot_corruption_status_points_to_the_saved_copy_of_the_files_and_the_copy_can_be_restored()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();

@@ -6,7 +6,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 public sealed class CounterEndTests
 {
     [Fact(Timeout = 300_000)]
-    public async Task A_shared_counter_survives_version_wraparound_and_an_exhausted_sequence_is_explained()
+    public async Task A_shared_counter_survives_version_wraparound_and_running_out_of_sequence_numbers_gives_a_clear_error()
     {
         var cancel = TestContext.Current.CancellationToken;
         var snapshot = new SnapshotFile();

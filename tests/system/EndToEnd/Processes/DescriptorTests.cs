@@ -104,7 +104,7 @@ public sealed class DescriptorTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_free_descriptors_writes_wait_and_the_server_continues()
+    public async Task Running_out_of_file_descriptors_delays_writes_but_does_not_stop_the_server()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
         var cancel = TestContext.Current.CancellationToken;
@@ -122,7 +122,7 @@ public sealed class DescriptorTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Status_reports_the_limit_before_a_client_has_been_refused()
+    public async Task Status_reports_an_exhausted_file_descriptor_limit_even_before_any_client_is_rejected()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
         var cancel = TestContext.Current.CancellationToken;

@@ -20,7 +20,7 @@ public sealed class DiskFullTests
     };
 
     [Fact(Timeout = 300_000)]
-    public async Task A_limit_on_the_size_of_files_stops_the_server_with_a_reason()
+    public async Task Hitting_the_file_size_ulimit_stops_the_server_with_a_clear_error()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
         var cancel = TestContext.Current.CancellationToken;
@@ -42,7 +42,7 @@ public sealed class DiskFullTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_status_reports_a_limit_on_the_size_of_files_with_the_command_that_removes_it()
+    public async Task Status_reports_a_file_size_ulimit_and_suggests_a_command_that_removes_it()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
         var cancel = TestContext.Current.CancellationToken;
@@ -57,7 +57,7 @@ public sealed class DiskFullTests
 
     /// <summary>To make the snapshot for a backup fail, the test puts a symlink loop where the snapshot file will be created.</summary>
     [Fact(Timeout = 300_000)]
-    public async Task The_status_reports_a_disk_that_refuses_all_writes_after_a_failed_snapshot()
+    public async Task Status_reports_a_write_failure_after_a_snapshot_file_could_not_be_created()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs links");
         var cancel = TestContext.Current.CancellationToken;
@@ -143,7 +143,7 @@ public sealed class DiskFullTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_space_for_a_journal_no_server_starts()
+    public async Task Startup_fails_if_there_is_no_disk_space_for_the_journal()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);

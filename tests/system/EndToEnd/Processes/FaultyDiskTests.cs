@@ -87,7 +87,7 @@ public sealed class FaultyDiskTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_disk_works_again_after_a_reboot_although_a_container_has_copied_the_mount()
+    public async Task FaultyDisk_recovers_from_a_power_loss_even_if_another_mount_namespace_holds_its_mount()
     {
         await using var server = new QuorateProcess(Settings);
         await using var disk = await FaultyDisk.Below(server);
@@ -147,7 +147,7 @@ public sealed class FaultyDiskTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_status_of_an_idle_ensemble_does_not_count_a_member_whose_disk_hangs()
+    public async Task Status_detects_a_members_hung_disk_even_when_the_cluster_is_idle()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate(("preAllocSize", "4096"));
@@ -166,7 +166,7 @@ public sealed class FaultyDiskTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_full_disk_stops_the_server_and_no_data_is_missing_when_there_is_space()
+    public async Task A_full_disk_stops_the_server_and_no_acknowledged_write_is_missing_after_a_restart()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);

@@ -12,7 +12,7 @@ public sealed class HttpPrivacyTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Commands_list_only_paths_that_every_client_may_read()
+    public async Task HTTP_admin_commands_list_only_world_readable_znode_paths()
     {
         await using var server = await Start();
         await using var client = await QuorateSession.ConnectAsync(server.Endpoint, Cancel);
@@ -74,7 +74,7 @@ public sealed class HttpPrivacyTests
     }
 
     [Fact]
-    public async Task An_unknown_Host_header_gets_only_metrics_and_health()
+    public async Task A_request_with_an_unknown_Host_header_can_access_only_metrics_and_health_checks()
     {
         await using var server = await Start();
         foreach (var name in (string[])["192.0.2.1", "host1", "Quorate.example.com"])

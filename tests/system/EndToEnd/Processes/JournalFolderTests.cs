@@ -7,7 +7,7 @@ public sealed class JournalFolderTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 300_000)]
-    public async Task Without_its_journal_a_server_does_not_start_and_a_moved_journal_is_found()
+    public async Task A_server_starts_only_if_dataLogDir_points_to_its_current_journal()
     {
         using var folder = new TempFolder();
         var (logs, moved, empty) = (folder["logs"], folder["moved"], folder["empty"]);

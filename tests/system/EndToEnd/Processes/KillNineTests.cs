@@ -28,7 +28,7 @@ public sealed class KillNineTests
     /// start.
     /// </summary>
     [Fact(Timeout = 300_000)]
-    public async Task ZooKeeper_passes_the_same_test()
+    public async Task ZooKeeper_also_loses_no_acknowledged_write_when_it_is_killed()
     {
         Tools.NeedZooKeeper();
         await using var server = new ZooKeeperProcess(Settings);

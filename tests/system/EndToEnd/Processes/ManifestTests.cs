@@ -25,7 +25,7 @@ public sealed class ManifestTests
     }
 
     [Fact]
-    public async Task A_key_in_config_replaces_the_default_of_the_chart()
+    public async Task A_setting_in_the_config_value_overrides_the_Helm_charts_default()
     {
         var chart = await Manifest.Render("quorate", @"clientTls.existingSecret=tls,config.ssl\.trustStore\.location=/own", Cancel);
         var members = $"{Kind(chart, "StatefulSet")}";

@@ -5,7 +5,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 public sealed class OutdatedFolderTests
 {
     [Fact(Timeout = 300_000)]
-    public async Task An_outdated_member_stops_and_both_logs_say_why_and_what_to_do()
+    public async Task A_member_with_a_rolled_back_data_directory_exits_and_the_logs_give_the_cause_and_the_remedy()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate(Trio.KeepsLeader);

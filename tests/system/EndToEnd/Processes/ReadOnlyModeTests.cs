@@ -5,7 +5,7 @@ namespace Quorate.Tests.EndToEnd.Processes;
 public sealed class ReadOnlyModeTests
 {
     [Fact(Timeout = 640_000)]
-    public async Task Kazoo_reads_at_the_remaining_member_and_writes_when_the_others_are_back()
+    public async Task Kazoo_can_read_in_read_only_mode_and_can_write_again_once_the_quorum_is_restored()
     {
         Tools.NeedKazoo();
         var cancel = TestContext.Current.CancellationToken;

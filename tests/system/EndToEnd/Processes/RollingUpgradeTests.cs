@@ -47,7 +47,7 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _members.DisposeAsync();
 
     [Fact]
-    public async Task Members_of_two_releases_work_together_and_the_upgrade_can_be_taken_back_until_it_is_committed()
+    public async Task A_mixed_version_cluster_works_and_can_be_downgraded_until_the_upgrade_is_committed()
     {
         await _members.StartThree();
         await WriteThroughAll();

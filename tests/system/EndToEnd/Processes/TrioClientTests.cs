@@ -12,17 +12,17 @@ public sealed class TrioClientTests
     private static readonly TimeSpan ThreeElectionTimeouts = TimeSpan.FromMilliseconds(3 * 500);
 
     [Fact(Timeout = 640_000)]
-    public Task Kazoo_notices_only_the_loss_of_its_own_member() => EndOneByOne(Kazoo(), TestContext.Current.CancellationToken);
+    public Task Kazoo_is_disconnected_only_when_its_own_server_exits() => EndOneByOne(Kazoo(), TestContext.Current.CancellationToken);
 
     [Fact(Timeout = 640_000)]
-    public Task The_Java_client_notices_only_the_loss_of_its_own_member() => EndOneByOne(Java(), TestContext.Current.CancellationToken);
+    public Task A_Java_client_disconnects_only_when_its_server_exits() => EndOneByOne(Java(), TestContext.Current.CancellationToken);
 
     [Fact(Timeout = 640_000)]
-    public Task Kazoo_stays_connected_to_an_isolated_member_and_survives_the_loss_of_two() =>
+    public Task Kazoo_stays_connected_to_an_isolated_member_and_keeps_its_session_through_a_quorum_loss() =>
         KillAndCutOff(Kazoo(), TestContext.Current.CancellationToken);
 
     [Fact(Timeout = 640_000)]
-    public Task The_Java_client_stays_connected_to_an_isolated_member_and_survives_the_loss_of_two() =>
+    public Task The_Java_client_stays_connected_to_an_isolated_member_and_keeps_its_session_through_a_quorum_loss() =>
         KillAndCutOff(Java(), TestContext.Current.CancellationToken);
 
     private static async Task EndOneByOne((string Root, Func<string, ProcessStartInfo> Command) script, CancellationToken cancel)

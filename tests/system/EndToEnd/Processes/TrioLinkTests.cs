@@ -46,7 +46,7 @@ public sealed class TrioLinkTests
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_isolated_follower_answers_when_it_is_linked_again_and_the_others_continue(bool inNamespaces)
+    public async Task A_write_on_an_isolated_follower_waits_for_healing_while_the_majority_keeps_serving(bool inNamespaces)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OnLinks(inNamespaces);
@@ -76,7 +76,7 @@ public sealed class TrioLinkTests
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_cut_between_two_members_disconnects_no_client(bool inNamespaces)
+    public async Task A_cut_link_between_two_members_disconnects_no_client(bool inNamespaces)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OnLinks(inNamespaces);

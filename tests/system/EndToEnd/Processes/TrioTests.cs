@@ -26,7 +26,7 @@ public sealed class TrioTests
     [Theory(Timeout = 300_000)]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Without_a_majority_nothing_is_acknowledged_and_later_all_data_is_there(bool areKilled)
+    public async Task A_quorum_loss_blocks_new_writes_and_loses_no_acknowledged_write(bool areKilled)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate();
@@ -38,7 +38,7 @@ public sealed class TrioTests
     /// because ZooKeeper disconnects them when it has no leader.
     /// </summary>
     [Fact(Timeout = 300_000)]
-    public async Task ZooKeeper_passes_the_loss_of_a_majority_as_well()
+    public async Task ZooKeeper_also_loses_no_acknowledged_write_after_a_quorum_loss()
     {
         Tools.NeedZooKeeper();
         var cancel = TestContext.Current.CancellationToken;

@@ -17,7 +17,7 @@ public sealed class RealTimeTests
     }
 
     [Fact]
-    public void A_server_that_is_always_late_and_wrong_is_not_replayed_for_ever()
+    public void A_lagging_replay_that_keeps_failing_is_retried_only_a_limited_number_of_times()
     {
         var transcript = TranscriptFiles.Load("create_basic");
         var target = new WrongAtFirst(transcript, TimeSpan.FromSeconds(2)) { IsWrongForEver = true };

@@ -12,7 +12,7 @@ public sealed class ZooKeeperTranscriptTests(RecordedZooKeeperFixture fixture) :
 {
     [Theory]
     [MemberData(nameof(TranscriptFiles.Packaged), MemberType = typeof(TranscriptFiles))]
-    public async Task The_recorded_server_still_answers_as_recorded(string scenario)
+    public async Task Transcripts_replay_without_mismatch_against_the_ZooKeeper_they_were_recorded_from(string scenario)
     {
         var server = await ((IServerFixture)fixture).Server();
         Assert.Null(RealTime.Replay(new TcpTarget(server.Port), TranscriptFiles.LoadPackaged(scenario)));

@@ -43,7 +43,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Calls_time_out_and_change_nothing(bool hasSession)
+    public async Task Calls_that_time_out_while_disconnected_are_never_executed(bool hasSession)
     {
         Disconnect();
         await using var unopened = new QuorateConnection(Options);
@@ -102,7 +102,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Waits_and_releases_outlast_the_timeout()
+    public async Task The_request_timeout_does_not_apply_to_lock_barrier_and_queue_waits_or_to_lock_releases()
     {
         var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
         await _client.Queue("/queue").EnqueueAsync("item"u8.ToArray(), Cancel);

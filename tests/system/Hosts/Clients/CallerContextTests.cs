@@ -31,7 +31,7 @@ public sealed class CallerContextTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task The_client_never_continues_on_its_callers_thread(bool hasContext)
+    public async Task The_client_never_posts_its_own_continuations_to_the_callers_context_or_scheduler(bool hasContext)
     {
         using var thread = new CallerThread(hasContext);
         foreach (var call in Calls())
@@ -42,7 +42,7 @@ public sealed class CallerContextTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_caller_may_block_its_thread_until_the_client_has_answered(bool hasContext)
+    public async Task Blocking_synchronously_on_a_client_call_does_not_deadlock(bool hasContext)
     {
         using var thread = new CallerThread(hasContext);
         foreach (var call in Calls())
@@ -50,7 +50,7 @@ public sealed class CallerContextTests : IDisposable
     }
 
     [Fact]
-    public async Task Code_that_awaits_the_client_continues_on_its_own_thread()
+    public async Task Application_code_resumes_on_its_synchronization_context_after_awaiting_the_client()
     {
         using var thread = new CallerThread();
         var (before, after) = await await thread.Run(async () =>
@@ -64,7 +64,7 @@ public sealed class CallerContextTests : IDisposable
     }
 
     [Fact]
-    public async Task A_registration_outlives_the_thread_that_created_it()
+    public async Task A_service_registration_is_restored_after_session_expiry_even_if_its_creating_thread_has_exited()
     {
         using var thread = new CallerThread();
         var connection = await thread.Run(() => new QuorateConnection(Options));
@@ -84,7 +84,7 @@ public sealed class CallerContextTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_in_the_same_process_does_not_need_the_thread_that_started_it()
+    public async Task An_embedded_server_does_not_use_the_synchronization_context_that_started_it()
     {
         var folder = Directory.CreateTempSubdirectory("quorate-");
         var port = ServerProcess.FreePort();

@@ -13,7 +13,8 @@ public class ConnectionStringTests
     [InlineData("zk_1.example.com.,1.zk-0", "zk_1.example.com.:2181,1.zk-0:2181")]
     [InlineData("[fe80::1%1]:5", "[fe80::1%1]:5")]
     [InlineData("a/env=prod/my app@2", "a:2181/env=prod/my app@2")]
-    public void A_valid_string_is_parsed(string text, string meaning) => Assert.Equal(meaning, ConnectionString.Parse(text).ToString());
+    public void A_valid_connection_string_is_parsed_and_normalized(string text, string meaning) =>
+        Assert.Equal(meaning, ConnectionString.Parse(text).ToString());
 
     [Theory]
     [InlineData("", "it lists no servers")]
@@ -36,7 +37,7 @@ public class ConnectionStringTests
     [InlineData("a/app?ssl", "contains '?'")]
     [InlineData("a//x", "its chroot '//x' contains an empty segment (//)")]
     [InlineData("a/x/../y", "its chroot '/x/../y' contains a relative segment (. or ..)")]
-    public void An_invalid_string_is_refused_with_the_reason(string text, string fault)
+    public void An_invalid_connection_string_is_rejected_with_the_reason(string text, string fault)
     {
         var refusal = Assert.Throws<ArgumentException>(() => ConnectionString.Parse(text));
         Assert.Contains(fault, refusal.Message, StringComparison.Ordinal);
@@ -53,7 +54,7 @@ public class ConnectionStringTests
     [InlineData("a/app password=hunter2")]
     [InlineData("me:hunter2@a:2181")]
     [InlineData("zk://me:hunter2@a:2181")]
-    public void Options_are_rejected_and_not_shown(string text)
+    public void Options_and_credentials_in_a_connection_string_are_rejected_without_echoing_the_password(string text)
     {
         var refusal = Assert.Throws<ArgumentException>(() => ConnectionString.Parse(text));
         Assert.Contains("UseTls, Credential", refusal.Message, StringComparison.Ordinal);

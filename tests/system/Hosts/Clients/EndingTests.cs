@@ -86,7 +86,7 @@ public class EndingTests
     }
 
     [Fact]
-    public async Task An_expired_session_refuses_every_call_and_says_what_to_do()
+    public async Task Every_call_on_an_expired_session_throws_and_advises_opening_a_new_session()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
@@ -128,7 +128,7 @@ public class EndingTests
     }
 
     [Fact]
-    public async Task Calls_of_many_threads_complete_while_the_client_is_disposed()
+    public async Task Disposing_the_client_during_concurrent_calls_leaves_no_call_hanging()
     {
         using var ensemble = MemoryEnsemble.Start();
         for (var round = 0; round < 20; round++)
@@ -170,7 +170,7 @@ public class EndingTests
 
     // Runs in its own process, because UnobservedTaskException is process-wide and would also report tasks of earlier tests.
     [Fact]
-    public Task No_exception_stays_unobserved() => OwnProcess.Run(static async () =>
+    public Task Abandoned_client_operations_raise_no_UnobservedTaskException() => OwnProcess.Run(static async () =>
     {
         var unobserved = new List<Exception>();
         void Note(object? sender, UnobservedTaskExceptionEventArgs what)
@@ -340,7 +340,7 @@ public class EndingTests
     }
 
     [Fact]
-    public async Task A_refused_credential_ends_the_session_and_says_so()
+    public async Task A_rejected_credential_ends_the_session_with_AuthFailedException()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
