@@ -2,7 +2,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Wraps a connection to an in-memory server in a stream.</summary>
+/// <summary>A stream that reads from and writes to a client connection of an in-memory server.</summary>
 internal sealed class ConnectionStream(MemoryConnection connection) : Stream
 {
     private byte[] _received = [];

@@ -7,14 +7,17 @@ using Quorate.Tests.FolderTools;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Exports data to ZooKeeper's format and imports them again.</summary>
+/// <summary>Tests the export to ZooKeeper's snapshot format by importing the result again and comparing it with the original.</summary>
 public class ExportTests
 {
     private const long Owner = 0x100000000000001;
 
     private static readonly long[] Owners = [0, 0, Owner, EphemeralType.Container, EphemeralType.Ttl(86_400_000)];
 
-    /// <summary>Random znodes below earlier ones: parent, owner, data, ACL and number.</summary>
+    /// <summary>
+    /// Generates a random tree as a list of znodes. <c>Parent</c> selects an earlier znode, and <c>Number</c> determines the znode's name,
+    /// zxids and versions.
+    /// </summary>
     private static readonly Gen<(int Parent, int Owner, string? Data, int Acl, int Number)[]> Znodes = Gen.Select(
         Gen.Int[0, 20], Gen.Int[0, Owners.Length - 1], Gen.String[0, 50].Null(), Gen.Int[-1, 3], Gen.Int[0, int.MaxValue]).Array[0, 20];
 
@@ -78,7 +81,7 @@ public class ExportTests
         Assert.True(tree.Find("/zookeeper/config"u8)!.Data.IsEmpty);
         Assert.Equal((0, true), (export.Summary!.Sessions, export.Summary.IsComplete));
 
-        // A single stopped member of a cluster may lack the latest writes.
+        // One member's data directory may lack the cluster's latest writes, so an export from it is flagged as incomplete.
         Assert.False(new FolderExport(MemoryFolder.Inspect(disks[2]), default).Summary!.IsComplete);
     }
 
@@ -99,12 +102,13 @@ public class ExportTests
         Assert.Equal(new(Owner), Assert.Single(tree.Sessions).Id);
         Assert.NotNull(tree.Find("/imported"u8));
         Assert.Null(tree.Find("/own"u8));
-        Assert.Equal(1, export.Summary!.Ephemerals);   // an import would hide an ephemeral without its session
+        // Check the summary too, because reading the export back would silently drop an ephemeral znode whose session is missing.
+        Assert.Equal(1, export.Summary!.Ephemerals);
         Assert.Equal(TimeSpan.FromSeconds(20), export.Cutover!.Wait);
-        // The child watch of the session that continues must fire.
+        // Deleting /own must advance the root's pzxid, so that a surviving session's child watch fires when it reconnects.
         Assert.InRange(tree.Nodes[0].Pzxid.Value, seen.Value + 1, tree.LastZxid.Value);
 
-        // The imported session may have taken a lock after the backup.
+        // An export from a backup drops even the imported session, which may hold a lock that the backup does not contain.
         export = new(Backups.Read(backup), default);
         Assert.Equal((0, 0), (export.Summary!.Sessions, Read(export).EphemeralCount));
         Assert.Equal(TimeSpan.FromSeconds(40), export.Cutover!.Wait);

@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Creates snapshots in ZooKeeper's format, for cases without a recorded one.</summary>
+/// <summary>Builds a snapshot file in ZooKeeper's format, for test cases that no snapshot recorded from a real ZooKeeper covers.</summary>
 internal sealed class SnapshotFile
 {
     private readonly List<(string Path, string? Data, long Acl, long[] Zxids, int Version, int Cversion, long Owner)> _nodes = [];
@@ -158,7 +158,7 @@ internal static class ForeignFiles
 {
     public static long Time(long zxid) => zxid == 0 ? 0 : 1_700_000_000_000 + zxid;
 
-    /// <summary>Writes an ACL with one entry, which grants all permissions to an identity.</summary>
+    /// <summary>Writes an ACL with a single entry that grants all permissions to a fixed identity of the given scheme.</summary>
     public static void Acl(JuteWriter writer, string scheme)
     {
         writer.Int(1);

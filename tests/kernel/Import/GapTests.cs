@@ -4,7 +4,8 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Tests.Import;
 
 /// <summary>
-/// Missing or truncated logs are also detected without ZooKeeper's digests, because the zxids of an epoch are consecutive.
+/// Tests that an import detects missing or truncated transaction logs even without ZooKeeper's digests. Zxids are consecutive within an
+/// epoch, so lost transactions leave a gap.
 /// </summary>
 public sealed class GapTests
 {
@@ -34,7 +35,7 @@ public sealed class GapTests
     [Fact]
     public void A_truncated_log_is_reported_as_a_gap_unless_it_is_the_last_of_its_epoch()
     {
-        var cut = Log(6, 9)[..^80];   // the padding, and a part of the last record
+        var cut = Log(6, 9)[..^80];   // cuts off the padding and part of the last record
         Vectors.Says("0x9 to 0x9", Import(("snapshot.0", Snapshot()), ("log.1", Log(1, 5)), ("log.6", cut), ("log.a", Log(10, 12))).Error);
         Assert.Null(Import(
             ("snapshot.0", Snapshot()), ("log.1", Log(1, 5)), ("log.6", cut),
@@ -46,7 +47,8 @@ public sealed class GapTests
     {
         var log = new LogFile().Create(1, "/a", 1).Create(3, "/b", 2).Bytes();
         Assert.Null(Import(("snapshot.0", Snapshot()), ("log.1", log)).Error);
-        // The server may have received the newer snapshot from the leader instead of the transactions that this log lacks.
+        // The same skipped zxid is a gap if an unreadable snapshot covers it: the leader may have sent that snapshot in place of the
+        // transaction that the log lacks.
         Vectors.Says("0x2 to 0x2", Import(("snapshot.0", Snapshot()), ("snapshot.2", [1]), ("log.1", log)).Error);
     }
 
@@ -83,7 +85,10 @@ public sealed class GapTests
         }
     }
 
-    /// <summary>The real logs may be in another directory, with only a stale log left next to the snapshot.</summary>
+    /// <summary>
+    /// The current logs may be in another directory, with only a stale log left next to the snapshot. Importing anyway would lose every
+    /// write made after the snapshot.
+    /// </summary>
     [Fact]
     public void Logs_that_end_before_the_snapshot_are_refused_like_missing_ones()
     {

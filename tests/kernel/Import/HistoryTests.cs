@@ -3,7 +3,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Detects the member of a ZooKeeper ensemble with the newest data, and folders of different ensembles.</summary>
+/// <summary>
+/// Tests how an import compares the data directories of ZooKeeper members, to find the one with the newest data and to detect directories
+/// that belong to different ensembles.
+/// </summary>
 public sealed class HistoryTests
 {
     [Fact]
@@ -52,7 +55,7 @@ public sealed class HistoryTests
 
     private static ZooKeeperHistory History(int epoch, (long First, long Last) zxids)
     {
-        // Each transaction has a log of its own, so that comparisons pass from file to file.
+        // Put each transaction in its own log file, so that comparing two histories has to cross file boundaries.
         var names = Enumerable.Sequence(zxids.First, zxids.Last, 1).Select(static zxid => $"log.{zxid:x}");
         var history = new ZooKeeperHistory("a", new([], names), static file => new LogFile().SetData(file.Zxid.Value, "/", "x", 1).Bytes());
         history.AddEpoch(Encoding.UTF8.GetBytes($"{epoch}\n"));

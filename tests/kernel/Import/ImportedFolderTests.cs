@@ -9,7 +9,7 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>An import creates a data folder with which a server can start.</summary>
+/// <summary>Tests that a server starts from the data directory that an import writes, and serves the imported state.</summary>
 public class ImportedFolderTests
 {
     private static readonly Dictionary<string, byte[]> Recorded = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
@@ -171,7 +171,7 @@ public class ImportedFolderTests
         Vectors.Says("zxids would run out", Import(new() { ["snapshot.7fffffff00000000"] = high.Bytes() }).Refusal);
     }
 
-    /// <summary>The power fails after any number of disk requests, and any of the unflushed sectors are lost.</summary>
+    /// <summary>Cuts the power after a random number of disk requests, and loses a random subset of the unflushed sectors.</summary>
     [Fact]
     public void A_power_failure_leaves_the_whole_state_or_nothing_that_a_server_would_serve()
     {
@@ -208,13 +208,15 @@ public class ImportedFolderTests
     public void Only_built_in_ACL_schemes_count_as_usable_after_an_import(string scheme, bool isUsable) =>
         Assert.Equal(isUsable, Schemes.IsInLists(Encoding.UTF8.GetBytes(scheme)));
 
-    /// <summary>Runs a recovery. It must find the complete state, no files, or refuse the folder.</summary>
+    /// <summary>
+    /// Runs recovery on the given disk. Recovery must load a snapshot, report the data directory as empty, or reject the directory.
+    /// </summary>
     private static RecordingSink Recover(CrashingDisk disk)
     {
         var folder = new StorageHarness(disk);
         var verdict = folder.Recover();
         Assert.Equal(verdict == RecoveryResult.Recovered, folder.Sink.Snapshot.Count > 0);
-        // After a crash, an empty file may be left.
+        // A crash may leave an empty file in a directory that counts as empty, so check only that there is no snapshot.
         if (verdict == RecoveryResult.Empty)
             Assert.DoesNotContain(disk.Files, file => file.Kind == DiskFileKind.Snapshot);
         return folder.Sink;

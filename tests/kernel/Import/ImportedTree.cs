@@ -18,7 +18,7 @@ internal sealed record ImportedNode(
     public Zxid Pzxid => Stat.Pzxid;
 }
 
-/// <summary>An imported state as plain lists.</summary>
+/// <summary>Exposes the znodes and sessions imported from ZooKeeper as plain lists, for use in assertions.</summary>
 internal sealed class ImportedTree(ZooKeeperState state)
 {
     private readonly Tree _tree = state.Machine.Tree;
@@ -33,7 +33,7 @@ internal sealed class ImportedTree(ZooKeeperState state)
 
     public int SessionCount => state.Machine.Sessions.Count;
 
-    /// <summary>The sessions, by id.</summary>
+    /// <summary>The sessions, sorted by id.</summary>
     public List<ImportedSession> Sessions =>
     [
         .. Enumerable.Range(0, state.Machine.Sessions.Rows).Select(row => state.Machine.Sessions[row])
@@ -41,10 +41,10 @@ internal sealed class ImportedTree(ZooKeeperState state)
             .Select(static session => new ImportedSession(session.Id, session.TimeoutMilliseconds)),
     ];
 
-    /// <summary>The znodes: parents first, and siblings by their ordinals, then by their paths.</summary>
+    /// <summary>All znodes in depth-first order, parents before children. Siblings are sorted by creation order, then by path.</summary>
     public List<ImportedNode> Nodes => [.. Below(Tree.Root).Select(NodeAt)];
 
-    /// <summary>ZooKeeper's digest, computed from all znodes.</summary>
+    /// <summary>ZooKeeper's tree digest, recomputed from scratch over all znodes.</summary>
     public ulong RecomputedDigest => Below(Tree.Root).Aggregate(0ul, (sum, slot) => sum + ZooKeeperDigest.Of(_tree, slot));
 
     /// <summary>Returns the bytes of the password that ZooKeeper gives to a session.</summary>
@@ -82,7 +82,7 @@ internal static class ImportedTrees
 {
     extension(ZooKeeperImport import)
     {
-        /// <summary>The result of an import; null if it has failed.</summary>
+        /// <summary>The imported tree, or null if the import failed.</summary>
         public ImportedTree Tree => import.State is { } state ? new(state) : null!;
     }
 }

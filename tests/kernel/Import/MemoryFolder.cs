@@ -3,12 +3,12 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Runs the tools for data folders on a folder in memory.</summary>
+/// <summary>Helpers that run the offline tools, such as import and inspect, against an in-memory data directory.</summary>
 internal static class MemoryFolder
 {
     public delegate void DiskCompletion(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects next);
 
-    /// <summary>Performs disk requests until there are no more.</summary>
+    /// <summary>Performs the given disk requests, and any further requests that their completions issue, until none remain.</summary>
     public static void Run(this MemoryDisk disk, Effects effects, DiskCompletion completed)
     {
         while (effects.Count > 0)
@@ -23,7 +23,7 @@ internal static class MemoryFolder
         }
     }
 
-    /// <summary>Writes imported data into a new folder.</summary>
+    /// <summary>Writes the data of the given import to a new in-memory disk, and returns that disk.</summary>
     public static MemoryDisk WriteImport(FolderImport import, WallTime now = default)
     {
         Assert.Null(import.Refusal);
@@ -34,7 +34,7 @@ internal static class MemoryFolder
         return disk;
     }
 
-    /// <summary>Reads a folder like quorate inspect.</summary>
+    /// <summary>Reads the data directory on the given disk, as the <c>quorate inspect</c> command does.</summary>
     public static FolderInspection Inspect(MemoryDisk disk)
     {
         var (inspection, effects) = (new FolderInspection(), new Effects());

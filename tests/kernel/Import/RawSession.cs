@@ -7,7 +7,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>A session over a plain socket.</summary>
+/// <summary>A minimal synchronous ZooKeeper client for one session, which speaks the wire protocol over a socket or stream.</summary>
 internal sealed class RawSession : IDisposable
 {
     private const int ContainerMode = 4;
@@ -54,7 +54,7 @@ internal sealed class RawSession : IDisposable
         record(writer);
     });
 
-    /// <summary>Reads the next reply. Returns its error and the record after its header.</summary>
+    /// <summary>Reads the next reply, and returns its error code and its body.</summary>
     public (ErrorCode Error, byte[] Record) Next()
     {
         var frame = Receive();
@@ -70,7 +70,7 @@ internal sealed class RawSession : IDisposable
         return reply;
     }
 
-    /// <summary>Creates a znode without access control. Returns its path, with the number if it is sequential.</summary>
+    /// <summary>Creates a znode, by default with an open ACL. Returns its path, including the suffix of a sequential znode.</summary>
     public string Create(string path, int mode = 0, string data = "x", string acl = "world")
     {
         var reply = Ask(mode == ContainerMode ? OpCode.CreateContainer : OpCode.Create, writer =>
@@ -91,7 +91,7 @@ internal sealed class RawSession : IDisposable
         writer.Buffer(Encoding.UTF8.GetBytes(digest));
     }, xid: -4);
 
-    /// <summary>Describes the znodes of a subtree as this server returns them, with a line for each.</summary>
+    /// <summary>Reads the subtree at the given path from the server, and returns one line per znode: path, data, ACL and stat.</summary>
     public List<string> Tree(string path = "/")
     {
         var lines = new List<string>();
@@ -106,7 +106,7 @@ internal sealed class RawSession : IDisposable
         return lines;
     }
 
-    /// <summary>Returns the number of children, which may change during the call.</summary>
+    /// <summary>Returns the znode's child count. It takes a single request, so it works even while the children are changing.</summary>
     public int ChildCount(string path) =>
         new JuteReader(Ask(OpCode.GetChildren, writer => { Path(writer, path); writer.Bool(false); })).Int();
 

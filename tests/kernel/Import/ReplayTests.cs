@@ -93,7 +93,8 @@ public class ReplayTests
         var alone = Vectors.Import(new() { ["snapshot.5"] = snapshot.Bytes() });
         Vectors.Says("after transaction 0x5", alone.Error);
 
-        // 1371985504 is the empty tree's digest. The log's digest is right, so the snapshot's was computed during transaction 6.
+        // 1371985504 is the digest of the empty tree, so the digest logged with transaction 6 matches. The import then assumes that
+        // ZooKeeper captured the snapshot's digest halfway through that transaction, and ignores the mismatch.
         var log = new LogFile().Txn(6, OpCode.CreateSession, writer => writer.Int(4000), digest: 1371985504).Bytes();
         Assert.Null(Vectors.Import(new() { ["snapshot.5"] = snapshot.Bytes(), ["log.6"] = log }).Error);
         log = new LogFile().Txn(6, OpCode.CreateSession, writer => writer.Int(4000), digest: 4711).Bytes();
@@ -180,8 +181,8 @@ public class ReplayTests
     }
 
     [Theory]
-    [InlineData(OpCode.GetData)]   // no transaction has this type
-    [InlineData(OpCode.Delete)]    // the record is longer than that of a delete
+    [InlineData(OpCode.GetData)]   // a read, which never appears in a transaction log
+    [InlineData(OpCode.Delete)]    // the test writes a create record, which is too long for a delete
     public void A_multi_with_an_unreadable_operation_fails_the_import(OpCode type)
     {
         var snapshot = new SnapshotFile();

@@ -4,7 +4,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Session ids that begin with 0xff, as the stored owners of TTL znodes do.</summary>
+/// <summary>
+/// Tests the import of sessions whose ids begin with 0xff. ZooKeeper marks TTL znodes with the same byte in their ephemeral owner field, so
+/// the ephemerals of such a session could be mistaken for TTL znodes.
+/// </summary>
 public sealed class SessionIdTests
 {
     private const long Distinct = unchecked((long)0xffa2_f0c5_d123_0001), Ambiguous = unchecked((long)0xff00_0012_3456_0001);

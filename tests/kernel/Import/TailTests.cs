@@ -6,7 +6,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Following the files of a ZooKeeper server that writes, elects, truncates and purges.</summary>
+/// <summary>
+/// Tests tailing the transaction logs of a running ZooKeeper server across writes, leader elections, log truncations and purges of old
+/// files.
+/// </summary>
 public class TailTests
 {
     private enum Step
@@ -62,7 +65,10 @@ public class TailTests
         }
     }
 
-    /// <summary>The gaps of zeros are both shorter and longer than a single read of the tailed log.</summary>
+    /// <summary>
+    /// Test cases in which a run of zeros follows a truncated record. Some runs fit into a single read of the log, and others span several
+    /// reads.
+    /// </summary>
     public static MatrixTheoryData<int, bool, bool> Holes =>
         new([0, 65_400, 70_000, (1 << 20) + 65_400, 3 << 20], [false, true], [false, true]);
 
@@ -96,7 +102,10 @@ public class TailTests
 
     private static ZooKeeperTail TailOf(FolderImport import) => import.BeginFollowing(1, new(), new());
 
-    /// <summary>Returns how often the import has started again.</summary>
+    /// <summary>
+    /// Tails a simulated ZooKeeper server through the given steps, and asserts that the resulting state matches the server's. Returns how
+    /// many times the import had to restart.
+    /// </summary>
     private static int Follow((Step, int)[] steps)
     {
         var (member, next, restarts) = (new ZooKeeperMember(), new Zxid(new Term(1), 1), 0);

@@ -5,7 +5,10 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>A small data folder of the real server, with a decoded .json file for each of its files.</summary>
+/// <summary>
+/// Test vectors: the snapshots and log of a small data directory that a real ZooKeeper server wrote. Each file has a companion .json file
+/// with its decoded contents.
+/// </summary>
 internal static class Vectors
 {
     public static readonly string[] Names = ["snapshot.0", "log.1", "snapshot.16"];
@@ -15,7 +18,7 @@ internal static class Vectors
 
     public static JsonElement Json(string name) => JsonDocument.Parse(Bytes(name + ".json")).RootElement;
 
-    /// <summary>Imports files in memory.</summary>
+    /// <summary>Runs an import over the given in-memory files, which are keyed by file name.</summary>
     public static ZooKeeperImport Import(Dictionary<string, byte[]> files, ImportOptions? options = null)
     {
         var import = new ZooKeeperImport(new(files.Keys, files.Keys), options ?? new());
@@ -24,13 +27,13 @@ internal static class Vectors
         return import;
     }
 
-    /// <summary>Imports some of the vectors.</summary>
+    /// <summary>Runs an import over the test vector files with the given names.</summary>
     public static ZooKeeperImport ImportOf(params string[] names) => Import(names.ToDictionary(name => name, Bytes));
 
-    /// <summary>Asserts that an error, a note or a line contains a text.</summary>
+    /// <summary>Asserts that the text of <paramref name="said"/>, such as an import error, contains <paramref name="words"/>.</summary>
     public static void Says(string words, object? said) => Assert.Contains(words, said?.ToString(), StringComparison.Ordinal);
 
-    /// <summary>Describes the whole content of an imported tree.</summary>
+    /// <summary>Formats the given tree's last zxid, digest, sessions and znodes as lines of text, so that trees can be compared.</summary>
     public static string[] Lines(ImportedTree tree) =>
         [$"last {tree.LastZxid} digest {tree.Digest}", .. tree.Sessions.Select(session => session.ToString()), .. tree.Nodes.Select(Line)];
 
@@ -40,7 +43,9 @@ internal static class Vectors
         + $"version={node.Stored.Version} cversion={node.Stored.Cversion} "
         + $"aversion={node.Stored.Aversion} owner={node.Owner} pzxid={node.Stored.Pzxid.Value}";
 
-    /// <summary>Returns the same description from the decoded snapshot.</summary>
+    /// <summary>
+    /// Formats a znode from a snapshot's .json file in the same way as an imported znode, so that the two can be compared.
+    /// </summary>
     public static string Line(JsonElement node, JsonElement acls)
     {
         long Number(string name) => node.GetProperty(name).GetInt64();
@@ -64,6 +69,6 @@ internal static class Vectors
 
     public static string Hex(ReadOnlyMemory<byte> data, bool isNull) => isNull ? "null" : Convert.ToHexStringLower(data.Span);
 
-    /// <summary>Parses a hexadecimal number of the decoded files.</summary>
+    /// <summary>Parses a hexadecimal string from one of the .json files as a number.</summary>
     public static long Long(JsonElement hex) => Convert.ToInt64(hex.GetString(), 16);
 }

@@ -6,7 +6,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>The rollback window, and stopping all writes before an export.</summary>
+/// <summary>
+/// Tests the features for migrating back to ZooKeeper: the rollback window, during which new sessions get passwords that ZooKeeper accepts,
+/// and stopping all writes before an export.
+/// </summary>
 public class WayBackTests
 {
     /// <summary>The time at which a <see cref="MemoryTrio"/> starts.</summary>

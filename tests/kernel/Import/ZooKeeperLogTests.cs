@@ -105,7 +105,7 @@ public class ZooKeeperLogTests
             Assert.Null(flaw);
             Assert.Equal(ends.Count(end => end <= length), read.Length);
             var tornInside = length < ends[^1] && length != 16 && !ends.Contains(length);
-            // If the next checksum begins with four zero bytes, it looks like padding.
+            // A torn record goes unreported if only the leading zeros of its checksum remain, because they look like padding.
             if (note is null)
                 Assert.True(!tornInside || good[(read.Length == 0 ? 16 : ends[read.Length - 1])..length].All(b => b == 0));
             else
@@ -171,11 +171,11 @@ public class ZooKeeperLogTests
         bytes = Vectors.Bytes("log.1");
         bytes[ends[3] - 5] ^= 1;
         Assert.DoesNotContain("truncated to", Read(bytes).Flaw, StringComparison.Ordinal);
-        bytes[ends[1] + sizeof(long)] ^= 0x40;   // a length beyond the end of the file
+        bytes[ends[1] + sizeof(long)] ^= 0x40;   // make the third record's length reach past the end of the file
         Assert.DoesNotContain("truncated to", Read(bytes).Flaw, StringComparison.Ordinal);
     }
 
-    /// <summary>Returns the end of each record.</summary>
+    /// <summary>Returns the offset at which each record of the given log ends.</summary>
     private static List<int> Ends(byte[] bytes)
     {
         var ends = new List<int>();

@@ -6,17 +6,19 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>A transaction: its zxid, and a number that decides what it does.</summary>
+/// <summary>A generated ZooKeeper transaction. <c>Choice</c> is an arbitrary number that selects its operation and paths.</summary>
 internal readonly record struct Txn(Zxid Zxid, int Choice)
 {
     private static readonly string[] Paths =
         ["/a", "/b", "/c", "/a/x", "/a/y", "/b/x", "/zookeeper/quota/a", "/zookeeper/quota/a/zookeeper_limits",
             "/zookeeper/quota/a/zookeeper_stats"];
 
-    /// <summary>The choice for a transaction that is larger than the first read of a tailed log.</summary>
+    /// <summary>The <c>Choice</c> value for a transaction so large that log tailing needs more than one read to get it.</summary>
     public const int Large = 100_000;
 
-    /// <summary>The choice for an ephemeral. Its session is unknown, unless another transaction has created it.</summary>
+    /// <summary>
+    /// The <c>Choice</c> value that creates an ephemeral znode. The znode is an orphan unless another transaction has created its session.
+    /// </summary>
     public const int Orphan = -2;
 
     public void WriteTo(LogFile log)
@@ -48,7 +50,7 @@ internal readonly record struct Txn(Zxid Zxid, int Choice)
     }
 }
 
-/// <summary>The files of a ZooKeeper server, which change as those of the real one do.</summary>
+/// <summary>A model of a running ZooKeeper server that writes, truncates and purges its logs and snapshots as the real one does.</summary>
 internal sealed class ZooKeeperMember
 {
     private readonly List<List<Txn>> _logs = [];
@@ -68,7 +70,7 @@ internal sealed class ZooKeeperMember
     public Dictionary<string, byte[]> Files => _logs.Select(log => KeyValuePair.Create($"log.{log[0].Zxid.Value:x}", Bytes(log)))
         .Concat(_snapshots).ToDictionary();
 
-    /// <summary>Returns the state after some transactions.</summary>
+    /// <summary>Returns the state machine that results from applying the given transactions to an empty tree.</summary>
     public static Machine StateOf(IEnumerable<Txn> history)
     {
         var log = new LogFile();
@@ -77,7 +79,7 @@ internal sealed class ZooKeeperMember
         return Vectors.Import(new() { ["log.1"] = log.Bytes() }, new() { TrustEmpty = true }).State!.Machine;
     }
 
-    /// <summary>Describes the znodes and sessions of a state, without the list of members.</summary>
+    /// <summary>Formats the znodes and session count of the given state machine as lines of text, omitting /zookeeper/config.</summary>
     public static List<string> Lines(Machine machine)
     {
         var (tree, lines) = (machine.Tree, new List<string>());
@@ -103,7 +105,7 @@ internal sealed class ZooKeeperMember
         WriteSnapshot(Last);
     }
 
-    /// <summary>Deletes everything that the newest snapshot makes unnecessary.</summary>
+    /// <summary>Deletes older snapshots and the logs that the newest snapshot covers, like ZooKeeper's autopurge.</summary>
     public void Purge()
     {
         var folder = new ZooKeeperFolder(_snapshots.Keys, Files.Keys);
@@ -112,7 +114,10 @@ internal sealed class ZooKeeperMember
         _logs.RemoveRange(0, _logs.Count - folder.LogsAfter(folder.Snapshots[0].Zxid).Count);
     }
 
-    /// <summary>Removes transactions after the newest snapshot from history and log, as a new leader orders it.</summary>
+    /// <summary>
+    /// Discards up to <paramref name="count"/> of the latest transactions, as a follower does when a new leader sends TRUNC. Transactions
+    /// that the newest snapshot contains are kept.
+    /// </summary>
     public void Truncate(int count)
     {
         (_isLogOpen, Unwritten) = (false, 0);
@@ -124,7 +129,10 @@ internal sealed class ZooKeeperMember
         }
     }
 
-    /// <summary>Replaces the newest transactions by the snapshot of a new leader. The log keeps them, and continues.</summary>
+    /// <summary>
+    /// Simulates receiving a new leader's snapshot that lacks up to <paramref name="replaced"/> of this server's latest transactions. Those
+    /// transactions stay in the log file, and new ones are appended after them.
+    /// </summary>
     public void Receive(Term epoch, int replaced)
     {
         for (Unwritten = 0; replaced > 0 && Last > NewestSnapshot; replaced--)
@@ -132,7 +140,7 @@ internal sealed class ZooKeeperMember
         WriteSnapshot(new(epoch, 0));
     }
 
-    /// <summary>Imports the files for a member that will then tail ZooKeeper's logs.</summary>
+    /// <summary>Runs the initial import of this server's files, as a Quorate member does before it starts tailing the logs.</summary>
     public FolderImport Import(int leftToTail)
     {
         var files = Files;
@@ -143,7 +151,7 @@ internal sealed class ZooKeeperMember
         return import;
     }
 
-    /// <summary>Reads the logs to their end. Returns the transactions found in each round.</summary>
+    /// <summary>Lets <paramref name="tail"/> poll this server's logs until it reaches their end. Yields each poll's transactions.</summary>
     public IEnumerable<byte[]> Read(ZooKeeperTail tail, bool hasEnded)
     {
         var files = Files;

@@ -29,7 +29,7 @@ internal sealed class MemoryClient
 
     public byte[] Password { get; private set; } = new byte[16];
 
-    /// <summary>The paths of the received events, in order.</summary>
+    /// <summary>The znode paths of the watch events received so far, in order of arrival.</summary>
     public IReadOnlyList<string> Events
     {
         get
@@ -48,7 +48,7 @@ internal sealed class MemoryClient
         }
     }
 
-    /// <summary>Connects to a member again, with the same session.</summary>
+    /// <summary>Opens a new connection to the given member and resumes this client's session on it.</summary>
     public void Reconnect(MemoryMember member, int timeout = 10_000, bool acceptsReadOnly = false)
     {
         _unread.Clear();
@@ -69,7 +69,10 @@ internal sealed class MemoryClient
 
     public int BeginSync() => Begin(Sync, new JuteBytes().Text("/"));
 
-    /// <summary>Sends a reconfig: incremental or, with <paramref name="members"/>, absolute.</summary>
+    /// <summary>
+    /// Sends a reconfig request that either adds and removes individual servers, or replaces the whole membership with
+    /// <paramref name="members"/>.
+    /// </summary>
     public int BeginReconfig(string? joining = null, string? leaving = null, string? members = null, long version = -1)
     {
         var body = new JuteBytes();
@@ -81,18 +84,18 @@ internal sealed class MemoryClient
     /// <summary>Authenticates as the superuser.</summary>
     public void BecomeSuper() => Begin(Auth, new JuteBytes().Int(0).Text("digest").Text("super:secret"), xid: -4);
 
-    /// <summary>Restores a data watch, with the last zxid that the client has seen.</summary>
+    /// <summary>Sends a setWatches request that restores a data watch. <paramref name="zxid"/> is the last zxid the client saw.</summary>
     public int BeginSetWatches(long zxid, string path) =>
         Begin(SetWatches, new JuteBytes().Long(zxid).Int(1).Text(path).Int(0).Int(0), xid: -8);
 
-    /// <summary>Returns the reply to a request, or null.</summary>
+    /// <summary>Returns the reply to the request with the given xid, or null if it has not arrived.</summary>
     public RawReply? Find(int xid)
     {
         Read();
         return _replies.GetValueOrDefault(xid);
     }
 
-    /// <summary>Advances the time until the reply to a request arrives.</summary>
+    /// <summary>Advances virtual time until the reply to the request with the given xid arrives, and returns that reply.</summary>
     public RawReply Await(int xid)
     {
         _trio.Until(() => Find(xid) is not null);

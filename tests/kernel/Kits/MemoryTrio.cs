@@ -3,7 +3,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>Three complete members in this process and in virtual time. The test controls their links, disks and processes.</summary>
+/// <summary>
+/// A test harness that runs an in-process cluster (three members by default) in virtual time. The test controls the members' network links
+/// and disks, and can stop and restart them.
+/// </summary>
 internal sealed class MemoryTrio : IDisposable
 {
     private readonly ManualTime _time = new(new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
@@ -25,7 +28,7 @@ internal sealed class MemoryTrio : IDisposable
 
     public MemoryMember OtherFollower => Members.Last(member => !member.IsDown && member != Leader);
 
-    /// <summary>Advances the time until a condition is true, and fails the test if that takes too long.</summary>
+    /// <summary>Advances virtual time until the given condition holds, and fails the test if that takes too long.</summary>
     public void Until(Func<bool> condition, int seconds = 30)
     {
         for (var waited = 0; !condition(); waited++)
@@ -37,10 +40,10 @@ internal sealed class MemoryTrio : IDisposable
 
     public void Advance(TimeSpan span) => Ensemble.Advance(span);
 
-    /// <summary>Creates a client with its own session on a member.</summary>
+    /// <summary>Connects a new client, with a new session, to the given member.</summary>
     public MemoryClient Connect(MemoryMember member, int timeout = 10_000) => new(this, member, timeout);
 
-    /// <summary>Returns whether all members run, follow the same leader and have the same state.</summary>
+    /// <summary>Returns whether all members are serving, exactly one is the leader, and all have the same zxid and state digest.</summary>
     public bool Agree() => Members.All(member => member.State is ServerState.Serving) && Members.Count(member => member.Leads) == 1 &&
         Members.Select(member => member.Server.Machine.Zxid).Distinct().Count() == 1
         && Members.Select(member => member.Server.Machine.Digest).Distinct().Count() == 1;

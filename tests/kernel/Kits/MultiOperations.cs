@@ -16,7 +16,8 @@ internal static class MultiOperations
         (OpCode.Check, w => PathInt(w, path, version));
 
     /// <summary>
-    /// Writes a setACL that lists many digest users plus world:anyone, which by default gets the read and admin permissions.
+    /// Returns an encoder for a setACL request whose ACL has the given number of digest users plus world:anyone. <paramref name="anyone"/>
+    /// holds the permission bits of world:anyone, by default read and admin.
     /// </summary>
     public static Action<JuteWriter> SetAcl(string path, int users, int anyone = 17) => w =>
     {

@@ -5,19 +5,19 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>Helpers for tests that change the members.</summary>
+/// <summary>Helpers for tests that change the cluster membership.</summary>
 internal static class ReconfigHelpers
 {
     public const string Config = "/zookeeper/config";
 
-    /// <summary>Enables reconfig and the superuser super:secret.</summary>
+    /// <summary>Server settings that enable reconfig and define a superuser with the credentials <c>super:secret</c>.</summary>
     public static Settings Settings { get; } = new() { ReconfigEnabled = true, SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" };
 
-    /// <summary>Formats a server as in a reconfig.</summary>
+    /// <summary>Returns the <c>server.N=...</c> line that describes the given server in a reconfig request.</summary>
     public static string Line(int id, string role = "participant") =>
         string.Create(CultureInfo.InvariantCulture, $"server.{id}=member-{id}:2888:3888:{role};2181");
 
-    /// <summary>Connects to a member as the superuser.</summary>
+    /// <summary>Connects a client to the given member and authenticates it as the superuser.</summary>
     public static MemoryClient Operator(this MemoryTrio trio, MemoryMember member)
     {
         var client = trio.Connect(member);
@@ -25,7 +25,7 @@ internal static class ReconfigHelpers
         return client;
     }
 
-    /// <summary>Returns the lines of /zookeeper/config that a client of a member reads.</summary>
+    /// <summary>Reads /zookeeper/config from the given member after a sync, and returns its lines.</summary>
     public static string[] Configuration(this MemoryTrio trio, MemoryMember member)
     {
         var client = trio.Connect(member);

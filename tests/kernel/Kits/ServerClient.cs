@@ -37,7 +37,7 @@ internal sealed class ServerClient
     public string Name { get; }
     public ConnectionId Id { get; }
 
-    /// <summary>The session, or none before the handshake is complete.</summary>
+    /// <summary>The session id, or <c>SessionId.None</c> until the handshake completes.</summary>
     public SessionId Session { get; private set; }
 
     public void Create(string path, string data) => Send("create", path, xid => RequestFrames.Create(xid, path, data));

@@ -4,7 +4,10 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>A member of a <see cref="ServerWorld"/>. Its disk survives the process, and completes requests only on command.</summary>
+/// <summary>
+/// One server of a <see cref="ServerWorld"/>. Its simulated disk survives restarts, and completes a request only when the test harness
+/// tells it to.
+/// </summary>
 internal sealed class ServerMember(ServerWorld world, Settings settings) : TestHost, ITrace
 {
     private readonly SortedDictionary<ulong, ServerClient> _clients = [];
@@ -22,28 +25,28 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
     /// <summary>Whether disk requests stay pending until the test calls <see cref="FinishDisk"/>.</summary>
     public bool IsDiskSlow { get; set; }
 
-    /// <summary>The kinds of files whose requests wait for <see cref="ResumeHung"/>.</summary>
+    /// <summary>Disk requests for these kinds of files hang until the test calls <see cref="ResumeHung"/>.</summary>
     public DiskFileKind[] HungFiles { get; set; } = [];
 
-    /// <summary>The settings for the next start.</summary>
+    /// <summary>The settings that the server uses the next time it starts.</summary>
     public Settings Settings { get; set; } = settings;
 
-    /// <summary>Called after each input.</summary>
+    /// <summary>A callback that runs after the server has processed each input.</summary>
     public Action? Stepped { get; set; }
 
-    /// <summary>The limits for the next start; null to use the world's limits.</summary>
+    /// <summary>The limits that the server uses the next time it starts, or null to use the cluster-wide limits.</summary>
     public Limits? Limits { get; set; }
 
     /// <summary>The newest format version that the server supports after its next start; null to use the value in its settings.</summary>
     public uint? NewestFormat { get; set; }
 
-    /// <summary>The difference between this member's clock and the others'.</summary>
+    /// <summary>How far this member's clock is ahead of the test cluster's shared clock.</summary>
     public TimeSpan Ahead { get; set; }
 
     /// <summary>Whether the machine is suspended. It then receives no frames and no ticks.</summary>
     public bool IsSuspended { get; set; }
 
-    /// <summary>The server's next deadline, converted to the world's clock.</summary>
+    /// <summary>The server's next deadline, converted from its own clock to the test cluster's shared clock.</summary>
     public Instant NextDeadline => IsUp && !IsSuspended && Server.NextDeadline != Instant.Never
         ? Server.NextDeadline + -Ahead
         : Instant.Never;
@@ -63,7 +66,8 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
     }
 
     /// <summary>
-    /// Kills the process. With <paramref name="keeps"/>, the power fails instead, and the function decides which unflushed sectors remain.
+    /// Kills the server process. If <paramref name="keeps"/> is not null, simulates a power failure instead, and calls it for each
+    /// unflushed sector to decide whether that sector survives.
     /// </summary>
     public void End(Func<bool>? keeps)
     {
@@ -76,7 +80,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
             Disk.Crash(keeps);
     }
 
-    /// <summary>Runs a batch with one input and everything that is due.</summary>
+    /// <summary>Delivers the given input as one batch, then any connection closes and ticks that are due immediately.</summary>
     public void Step(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done)
     {
         if (!IsUp)
@@ -102,14 +106,14 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
         return request;
     }
 
-    /// <summary>Releases the oldest hung requests to the disk.</summary>
+    /// <summary>Passes up to the given number of hung disk requests on to the disk, oldest first.</summary>
     public void ResumeHung(int requests = int.MaxValue)
     {
         for (; requests > 0 && _hung.TryDequeue(out var hung); requests--)
             Disk.Take(hung.Request, hung.Bytes);
     }
 
-    /// <summary>Flips a bit in the journal record of the entry that contains a text.</summary>
+    /// <summary>Simulates bit rot by flipping one bit in the journal record that contains the given text.</summary>
     public void Rot(string text)
     {
         foreach (var (kind, number) in Disk.Files.Where(file => file.Kind == DiskFileKind.Journal))
@@ -125,7 +129,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
         Assert.Fail($"the journal of member {Id} holds no {text}");
     }
 
-    /// <summary>Accepts the connection of a client.</summary>
+    /// <summary>Registers the given client, and returns the id of its new connection.</summary>
     public ConnectionId Open(ServerClient client)
     {
         var id = new ConnectionId(++_lastConnection);
@@ -149,7 +153,10 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
 
     protected override void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => _clients.GetValueOrDefault(to.Value)?.Receive(frames);
 
-    /// <summary>Ignores throttling. That is valid, because a server must still process frames that its host had already read.</summary>
+    /// <summary>
+    /// Ignores requests to throttle a connection. The server must cope with that anyway, because a real host still delivers the frames that
+    /// it read before throttling began.
+    /// </summary>
     protected override void Throttle(ConnectionId connection, bool isThrottled) { }
 
     protected override void RequestDisk(in Effect request, ReadOnlySpan<byte> bytes)

@@ -3,7 +3,10 @@ using Quorate.Tests.Consensus;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>Complete servers, the frames between them, and a clock. Everything happens only on command.</summary>
+/// <summary>
+/// A test harness that runs a cluster of real servers with a simulated network and clock. Frames are delivered, disk requests complete and
+/// time passes only when the test says so.
+/// </summary>
 internal sealed class ServerWorld
 {
     private readonly SortedDictionary<byte, ServerMember> _members = [];
@@ -60,7 +63,7 @@ internal sealed class ServerWorld
 
     public ServerClient Client(string name) => _clients[name];
 
-    /// <summary>Connects a client to a member. It resumes its session if it has one.</summary>
+    /// <summary>Connects the named client to the given member. A client that has connected before resumes its session.</summary>
     public void Connect(string name, int member, bool isOperator = false)
     {
         var client = new ServerClient(name, this[member], _clientOutput, _clients.GetValueOrDefault(name), isOperator);
@@ -69,7 +72,7 @@ internal sealed class ServerWorld
         Assert.True(client.Session != SessionId.None, $"{name} got no session at member {member}");
     }
 
-    /// <summary>Advances the clock of one member until it leads, so that only its election timeout passes.</summary>
+    /// <summary>Gets the given member elected by advancing only its clock, so that no other member's election timeout fires.</summary>
     public void Hurry(int id)
     {
         for (var turns = 0; !this[id].Server.Leads; turns++)
@@ -81,7 +84,7 @@ internal sealed class ServerWorld
         }
     }
 
-    /// <summary>Makes a member the leader, and waits until all members know it.</summary>
+    /// <summary>Makes the given member the leader, and runs until its heartbeats have reached the other members.</summary>
     public void Elect(int id)
     {
         Hurry(id);
@@ -89,8 +92,8 @@ internal sealed class ServerWorld
     }
 
     /// <summary>
-    /// Stops a member. A null <paramref name="keeps"/> kills the process, and its peers see their links close. Otherwise the power fails,
-    /// and the peers are not notified.
+    /// Stops the given member. If <paramref name="keeps"/> is null, its process is killed and its peers see their connections close.
+    /// Otherwise it loses power, its peers are not notified, and <paramref name="keeps"/> decides which unflushed sectors survive.
     /// </summary>
     public void End(int id, Func<bool>? keeps)
     {
@@ -103,7 +106,7 @@ internal sealed class ServerWorld
             other.Step(InputKind.PeerDisconnected, member.Id.Value, default);
     }
 
-    /// <summary>Restarts a member. The other members notice that its old links end and new links begin.</summary>
+    /// <summary>Restarts the given member. Its peers see it disconnect and reconnect.</summary>
     public void Restart(int id)
     {
         this[id].Start();
@@ -111,11 +114,11 @@ internal sealed class ServerWorld
     }
 
     /// <summary>
-    /// Routes the frames for a server id to this server. The previous server with that id keeps its state, but gets no more frames.
+    /// Puts the given server in place of the member with the same id. The replaced server keeps its state, but receives no more frames.
     /// </summary>
     public void Replace(ServerMember server) => _members[server.Id.Value] = server;
 
-    /// <summary>Gives a server new links with all running servers.</summary>
+    /// <summary>Reconnects the given server to every other running server.</summary>
     public void Link(int id)
     {
         var member = this[id];
@@ -144,14 +147,17 @@ internal sealed class ServerWorld
 
     public void Heal() => _cut.Clear();
 
-    /// <summary>Suspends a member's machine. Frames addressed to it are held.</summary>
+    /// <summary>Suspends the given member's machine. Frames addressed to it stay queued until it resumes.</summary>
     public void Suspend(int id)
     {
         this[id].IsSuspended = true;
         _suspendedAt[id] = Now;
     }
 
-    /// <summary>Resumes a member's machine. With <paramref name="stoodStill"/>, its clock did not advance while it was suspended.</summary>
+    /// <summary>
+    /// Resumes the given member's machine. If <paramref name="stoodStill"/> is true, its clock does not count the time that it spent
+    /// suspended.
+    /// </summary>
     public void Resume(int id, bool stoodStill)
     {
         var member = this[id];
@@ -161,7 +167,7 @@ internal sealed class ServerWorld
         member.Step(InputKind.Tick, 0, default);
     }
 
-    /// <summary>Advances the time and notifies all members.</summary>
+    /// <summary>Advances the clock in a single jump, and delivers a tick to every member that is not suspended.</summary>
     public void Wait(TimeSpan span)
     {
         Now += span;
@@ -169,7 +175,7 @@ internal sealed class ServerWorld
             member.Step(InputKind.Tick, 0, default);
     }
 
-    /// <summary>Advances the time from deadline to deadline. Frames and disk writes have no latency.</summary>
+    /// <summary>Runs the cluster for the given duration, firing every timer on time. Network and disks have no latency.</summary>
     public void Run(TimeSpan span)
     {
         var end = Now + span;
@@ -183,7 +189,10 @@ internal sealed class ServerWorld
         Settle();
     }
 
-    /// <summary>Delivers frames and completes disk requests until none is left, or until a condition holds. Time stands still.</summary>
+    /// <summary>
+    /// Delivers frames and completes disk requests, without advancing the clock, until none are left or <paramref name="until"/> returns
+    /// true.
+    /// </summary>
     public void Settle(Func<bool>? until = null)
     {
         for (var turns = 0; until?.Invoke() != true; turns++)

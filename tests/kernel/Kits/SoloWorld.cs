@@ -6,8 +6,8 @@ using Quorate.Tests.Storage;
 namespace Quorate.Tests.Kits;
 
 /// <summary>
-/// A single server with its clients. The test controls the time, the disk, and the inputs of each batch. It can stop the server,
-/// cut the power, and start it again.
+/// A test harness that runs a standalone server and its clients. The test controls the clock, the disk and the inputs of each batch, and
+/// can kill the server or cut its power and then restart it.
 /// </summary>
 internal sealed class SoloWorld : TestHost, ITrace
 {
@@ -35,22 +35,22 @@ internal sealed class SoloWorld : TestHost, ITrace
     public CrashingDisk Disk { get; }
     public override ClockReading Now => _now;
 
-    /// <summary>The log of all servers so far. Each line begins with its severity.</summary>
+    /// <summary>Every message that the server has logged, across restarts. Each line begins with its severity.</summary>
     public List<string> Log { get; } = [];
 
-    /// <summary>The digest of the state after each entry that was applied since the last start.</summary>
+    /// <summary>The index, zxid and resulting state digest of each log entry applied since the server last started.</summary>
     public List<(LogIndex Index, Zxid Zxid, Digest Digest)> Applied { get; } = [];
 
-    /// <summary>The operation, path and result of each line of the audit log; null for a server without one.</summary>
+    /// <summary>The operation, path and result of each audited request, or null if audit logging is disabled.</summary>
     public List<string>? Audit { get; init; }
 
-    /// <summary>Whether disk requests complete only with <see cref="Finish"/>.</summary>
+    /// <summary>Whether disk requests stay pending until the test calls <see cref="Finish"/>.</summary>
     public bool SlowDisk { get; set; }
 
-    /// <summary>Receives each new disk request.</summary>
+    /// <summary>A callback that runs for each disk request that the server issues.</summary>
     public Action<Effect>? DiskRequested { get; set; }
 
-    /// <summary>Receives the connection of each reply before it is delivered.</summary>
+    /// <summary>A callback that runs just before each reply is delivered, with the id of the receiving connection.</summary>
     public Action<ConnectionId>? Replied { get; set; }
 
     /// <summary>The number of times that a connection was throttled.</summary>
@@ -59,7 +59,7 @@ internal sealed class SoloWorld : TestHost, ITrace
     /// <summary>The peak size of the pending effects, in bytes.</summary>
     public int LargestEffects { get; private set; }
 
-    /// <summary>A hash of all effects so far, in order.</summary>
+    /// <summary>A hash of all the effects that the server has produced, in order, for checking that two runs are identical.</summary>
     public string EffectHash => Convert.ToHexString(_effectHash!.GetCurrentHash());
 
     bool ITrace.SeesEntries => true;
@@ -75,7 +75,7 @@ internal sealed class SoloWorld : TestHost, ITrace
 
     void ITrace.Applied(in AppliedEntry entry) => Applied.Add((entry.Index, entry.Zxid, entry.Digest));
 
-    /// <summary>Creates a world with a server that serves clients.</summary>
+    /// <summary>Creates a harness and starts its server, which is ready for clients on return.</summary>
     public static SoloWorld Serving(Settings? settings = null, Limits? limits = null, ulong seed = 1)
     {
         var world = new SoloWorld(settings, limits, seed);
@@ -84,7 +84,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         return world;
     }
 
-    /// <summary>Starts a server with the existing disk.</summary>
+    /// <summary>Starts a new server process that recovers from the current contents of the disk.</summary>
     public SoloWorld Start()
     {
         Applied.Clear();
@@ -95,21 +95,21 @@ internal sealed class SoloWorld : TestHost, ITrace
         return this;
     }
 
-    /// <summary>Kills the process and restarts it. Written data remain, and pending requests are lost.</summary>
+    /// <summary>Kills and restarts the server process. Completed disk writes survive, and pending disk requests are lost.</summary>
     public SoloWorld KillAndRestart()
     {
         Disk.Kill();
         return Restart();
     }
 
-    /// <summary>Cuts the power and restarts the server. The function decides which unflushed sectors remain.</summary>
+    /// <summary>Cuts the power and restarts the server. <paramref name="keeps"/> decides which unflushed sectors survive.</summary>
     public SoloWorld CrashAndRestart(Func<bool> keeps)
     {
         Disk.Crash(keeps);
         return Restart();
     }
 
-    /// <summary>Opens a connection.</summary>
+    /// <summary>Opens a client connection without sending a handshake.</summary>
     public WorldClient Open(string address = "10.0.0.1", Action<Kernel.Wire.JuteWriter>? verifiedIdentities = null)
     {
         var client = new WorldClient(this, new(++_nextConnection));
@@ -129,7 +129,9 @@ internal sealed class SoloWorld : TestHost, ITrace
         return client;
     }
 
-    /// <summary>Runs all inputs of the action in one batch, whose effects are performed at its end.</summary>
+    /// <summary>
+    /// Delivers all the inputs that the given action produces as a single batch, and then runs the server until it is idle.
+    /// </summary>
     public void Batch(Action inputs)
     {
         Assert.False(_batching);
@@ -139,7 +141,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         Settle();
     }
 
-    /// <summary>Ends the batch, and continues until disk and connections have nothing left to do.</summary>
+    /// <summary>Ends the current batch, and runs the server until it is idle, without advancing the clock.</summary>
     public void Settle()
     {
         if (_batching)
@@ -158,7 +160,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         while (_closed.Count > 0 || (!SlowDisk && Disk.Waiting > 0) || _clients.Values.Any(client => client.CanFeed) || TickIfDue());
     }
 
-    /// <summary>Delivers a tick if the server has left work for the next batch. Returns whether it has.</summary>
+    /// <summary>Delivers a tick if the server has deferred work to the next batch. Returns whether a tick was delivered.</summary>
     private bool TickIfDue()
     {
         if (Server.NextDeadline != Now.Instant)
@@ -167,7 +169,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         return true;
     }
 
-    /// <summary>Completes the oldest requests of the slow disk in one batch.</summary>
+    /// <summary>Completes up to the given number of pending disk requests, oldest first, in one batch.</summary>
     public void Finish(int requests = int.MaxValue)
     {
         for (; requests > 0 && Disk.Waiting > 0; requests--)
@@ -175,7 +177,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         Settle();
     }
 
-    /// <summary>Advances the time. The host ticks at each deadline and is never late.</summary>
+    /// <summary>Advances the clock by the given duration, delivering a tick exactly at each of the server's deadlines.</summary>
     public void Wait(TimeSpan span)
     {
         var end = Now.Instant + span;
@@ -209,7 +211,7 @@ internal sealed class SoloWorld : TestHost, ITrace
         Settle();
     }
 
-    /// <summary>Closes the connection of a client.</summary>
+    /// <summary>Closes the given client's connection from the client side.</summary>
     public void Close(WorldClient client)
     {
         _closed.Enqueue(client.Id);

@@ -3,9 +3,10 @@ using Quorate.Kernel;
 namespace Quorate.Tests.Kits;
 
 /// <summary>
-/// The host of a real server and driver in virtual time. A subclass has the clock and the disk, and decides when inputs arrive.
+/// The base class of test hosts that run a real server and driver in virtual time. A subclass supplies the clock and the disk, and decides
+/// when inputs arrive.
 /// </summary>
-/// <remarks>An effect fails the test unless the subclass overrides its method.</remarks>
+/// <remarks>By default, the handlers for network effects fail the test. A subclass overrides the ones that it expects.</remarks>
 internal abstract class TestHost
 {
     private const int CheckedItemsPerBatch = 64;
@@ -17,19 +18,22 @@ internal abstract class TestHost
 
     public Server Server => Driver.Server;
 
-    /// <summary>The time of the next input.</summary>
+    /// <summary>The current virtual time, with which the next input is stamped.</summary>
     public abstract ClockReading Now { get; }
 
-    /// <summary>The bytes of the effects that the driver has collected.</summary>
+    /// <summary>The size in bytes of the effects that the driver has buffered.</summary>
     protected int EffectBytes => Driver.EffectBytes;
 
     private Driver<Ports> Driver => _driver ?? throw new InvalidOperationException("The server is down.");
 
-    /// <summary>Delivers an input. Its effects are complete only at the end of the batch.</summary>
+    /// <summary>Delivers an input to the server. Some of its effects may not be performed until the batch ends.</summary>
     public void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done) =>
         Driver.Deliver(new() { Now = Now, Kind = kind, Subject = subject, Bytes = bytes, Outcome = outcome });
 
-    /// <summary>Ends the batch, and checks the server's invariants: a small state after each batch, a large one less often.</summary>
+    /// <summary>
+    /// Ends the batch and checks the server's invariants. The cost of the check grows with the server's state, so it runs after every batch
+    /// while the state is small, and less often when it is large.
+    /// </summary>
     protected void EndBatch()
     {
         var server = Server;
@@ -48,7 +52,7 @@ internal abstract class TestHost
         EndBatch();
     }
 
-    /// <summary>Replaces the process by a new process with this server.</summary>
+    /// <summary>Simulates a process start with the given server, discarding the previous server if there is one.</summary>
     protected void StartProcess(Server server) => _driver = new(server, new(this));
 
     protected void EndProcess() => _driver = null;

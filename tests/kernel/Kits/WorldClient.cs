@@ -5,8 +5,8 @@ using Quorate.Tests.Frontend;
 namespace Quorate.Tests.Kits;
 
 /// <summary>
-/// A client that states its requests and expected replies in one line each. <see cref="SendAll"/> sends the collected requests in one
-/// batch. Replies are described in the words of the request. For each reply it checks that header zxids never decrease
+/// A fluent test client. Its request methods only queue requests, and <see cref="SendAll"/> sends them in one batch. Replies are recorded
+/// as short strings, such as "set v1", for the test to compare. The client also asserts that the zxids in reply headers never decrease
 /// (kernel/docs/design/requests.md#writes-behind-a-sync).
 /// </summary>
 internal sealed class WorldClient(SoloWorld world, ConnectionId id)
@@ -31,10 +31,10 @@ internal sealed class WorldClient(SoloWorld world, ConnectionId id)
 
     public long LastZxid { get; private set; }
 
-    /// <summary>Whether the host has frames to deliver.</summary>
+    /// <summary>Whether frames from this client are waiting for the server, and the connection is open and not throttled.</summary>
     public bool CanFeed => !IsThrottled && !IsGone && _inbox.Count > 0;
 
-    /// <summary>The number of frames that the host does not read, because it throttles the connection.</summary>
+    /// <summary>The number of frames that this client has sent but the server has not read, because the connection is throttled.</summary>
     public int Unread => _inbox.Count;
 
     /// <summary>The number of received replies and events that the test has not read.</summary>
@@ -113,7 +113,7 @@ internal sealed class WorldClient(SoloWorld world, ConnectionId id)
     public WorldClient Request(string name, OpCode op, Action<JuteWriter> record) =>
         Send(name, xid => RequestFrames.Request(xid, op, record));
 
-    /// <summary>Adds a multi of <see cref="MultiOperations"/>.</summary>
+    /// <summary>Queues a multi request with the given operations, which are built with <see cref="MultiOperations"/>.</summary>
     public WorldClient Multi(params (OpCode Op, Action<JuteWriter> Record)[] operations) =>
         Request("multi", OpCode.Multi, w => MultiOperations.Write(w, operations));
 
@@ -123,7 +123,7 @@ internal sealed class WorldClient(SoloWorld world, ConnectionId id)
         return this;
     }
 
-    /// <summary>Sends the collected requests in one batch, and waits for all effects.</summary>
+    /// <summary>Sends the queued requests in one batch, and runs the server until it is idle.</summary>
     public WorldClient SendAll()
     {
         foreach (var frame in _pending)
@@ -134,14 +134,14 @@ internal sealed class WorldClient(SoloWorld world, ConnectionId id)
         return this;
     }
 
-    /// <summary>Delivers the received frames, until the connection is throttled.</summary>
+    /// <summary>Delivers this client's sent frames to the server, until none are left or the server throttles the connection.</summary>
     public void Feed()
     {
         while (CanFeed)
             world.Deliver(InputKind.ClientFrame, Id.Value, _inbox.Dequeue());
     }
 
-    /// <summary>Asserts that exactly these messages have arrived since the last call, in order.</summary>
+    /// <summary>Asserts that the unread replies and watch events are exactly the given ones, in order, and clears them.</summary>
     public WorldClient Expect(params string[] received)
     {
         Assert.Equal<IEnumerable<string>>(received, _received);
@@ -149,7 +149,7 @@ internal sealed class WorldClient(SoloWorld world, ConnectionId id)
         return this;
     }
 
-    /// <summary>Returns the messages since the last call.</summary>
+    /// <summary>Returns and clears the unread replies and watch events.</summary>
     public string[] Take()
     {
         var received = _received.ToArray();
@@ -157,7 +157,7 @@ internal sealed class WorldClient(SoloWorld world, ConnectionId id)
         return received;
     }
 
-    /// <summary>Sends the collected request and returns its reply.</summary>
+    /// <summary>Sends the single queued request and returns its reply.</summary>
     public string Call()
     {
         SendAll();

@@ -5,8 +5,8 @@ using Quorate.Tests.Consensus;
 namespace Quorate.Tests.Kits;
 
 /// <summary>
-/// Complete members in virtual time, with the default settings. A round trip takes 30 ms between members 1 and 2, and 150 ms between all
-/// others.
+/// A test harness that runs a geographically distributed cluster in virtual time. The round-trip time is 30 ms between members 1 and 2, and
+/// 150 ms between any other two members.
 /// </summary>
 internal sealed class Zones
 {
@@ -16,7 +16,7 @@ internal sealed class Zones
     private readonly Dictionary<(ServerId, ServerId), Instant> _lineFreeAt = [];
     private int _frames;
 
-    /// <summary>Starts an ensemble that member 3 leads.</summary>
+    /// <summary>Starts a cluster with one member for each of the given election priorities, and makes member 3 its leader.</summary>
     public Zones(int[] priorities, int observers = 0, Settings? settings = null, Limits? limits = null)
     {
         World = new(
@@ -29,30 +29,30 @@ internal sealed class Zones
 
     public ServerWorld World { get; }
 
-    /// <summary>The members that were elected after the start, in order.</summary>
+    /// <summary>The winner of each election, in order, not counting the initial election of member 3.</summary>
     public List<int> Leaders { get; } = [];
 
     /// <summary>The number of transfers of leadership that have begun.</summary>
     public int Transfers { get; private set; }
 
-    /// <summary>The member that leads; 0 for none.</summary>
+    /// <summary>The id of the current leader, or 0 if there is none.</summary>
     public int Leader => World.All.FirstOrDefault(static member => member.IsUp && member.Server.Leads)?.Id.Value ?? 0;
 
     /// <summary>The throughput of each direction of a link.</summary>
     public double BytesPerSecond { get; set; } = 10_000_000;
 
-    /// <summary>The throughput of the links of member 3, if it differs.</summary>
+    /// <summary>The throughput of the links to and from member 3, or null to use <c>BytesPerSecond</c> for them too.</summary>
     public double? FarBytesPerSecond { get; set; }
 
     /// <summary>Receives a line for each reply or disconnect that a client sees.</summary>
     public Action<string>? Replied { get; set; }
 
-    /// <summary>Returns a frame's extra delay, or null to drop the frame.</summary>
+    /// <summary>A hook that is called for each frame sent. It returns an extra delay for the frame, or null to drop it.</summary>
     public Func<FrameInFlight, PeerKind, TimeSpan?> Fate { get; set; } = static (_, _) => TimeSpan.Zero;
 
     public static TimeSpan RoundTrip(int a, int b) => TimeSpan.FromMilliseconds(a + b == 3 ? 30 : 150);
 
-    /// <summary>Opens or closes the link between two members.</summary>
+    /// <summary>Tells both given members that the connection between them has come up or gone down.</summary>
     public void Link(int a, int b, bool isUp)
     {
         World[a].Step(isUp ? InputKind.PeerConnected : InputKind.PeerDisconnected, (ulong)b, default);
@@ -68,7 +68,10 @@ internal sealed class Zones
         return World.Now - start;
     }
 
-    /// <summary>Advances the time. Disk requests complete immediately.</summary>
+    /// <summary>
+    /// Runs the cluster for the given duration, or until <paramref name="until"/> returns true. Disks have no latency unless the test has
+    /// stalled them.
+    /// </summary>
     public void Run(TimeSpan span, Func<bool>? until = null)
     {
         for (var end = World.Now + span; World.Now < end && until?.Invoke() != true;)

@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>What a member retains after its last client has left.</summary>
+/// <summary>Tests that a member leaks no memory or files: after its last client has left, it must return to its idle baseline.</summary>
 public sealed class BaselineTests
 {
     private readonly List<string> _log = [];
@@ -103,7 +103,7 @@ public sealed class BaselineTests
         BeginTransfer(znodeBytes: 10);
         _world.Settle();
 
-        // Member 2 has taken no snapshot, so it sends entries.
+        // Member 2 has not compacted its log, so as leader it catches member 3 up with log entries instead of a snapshot.
         _world[1].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [2]);
         _world.Run(4 * _world.Settings.ElectionTimeout);
         Assert.Equal(_world[2].Server.LogEnd, _world[3].Server.LogEnd);

@@ -3,7 +3,9 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Design rules that only show with several complete members. Each test fails if its rule is violated.</summary>
+/// <summary>
+/// Tests guarantees of the design that can only be observed in a multi-member cluster, such as exactly-once writes across a leader change.
+/// </summary>
 public class DesignRuleTests
 {
     [Fact]
@@ -24,7 +26,8 @@ public class DesignRuleTests
         trio.Ensemble.Heal();
         trio.Until(trio.Agree);
 
-        Assert.True(watcher.IsClosed);                     // the journals no longer had the entries that it needed
+        // The leader had compacted the entries that the follower missed, so the follower installed a snapshot and disconnected its clients.
+        Assert.True(watcher.IsClosed);
         Assert.DoesNotContain("/x", watcher.Events);
         watcher.Reconnect(behind);
         trio.Until(() => watcher.IsConnected);
@@ -40,13 +43,14 @@ public class DesignRuleTests
         var (leader, origin, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
         origin.HangDisk();
         third.HangDisk();
-        var client = trio.Connect(origin);                 // the session entry is in all logs, but no majority has flushed it
+        // The entry that creates the session reaches every member, but cannot commit while two of the three disks hang.
+        var client = trio.Connect(origin);
         trio.Advance(TimeSpan.FromMilliseconds(50));
         Assert.False(client.IsConnected);
         leader.Kill();
         origin.ReleaseDisk();
         third.ReleaseDisk();
-        trio.Until(() => client.IsConnected);              // the origin has sent it again to the new leader
+        trio.Until(() => client.IsConnected);              // the client's member resends the session request to the new leader
         trio.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(1, trio.Leader.Server.SessionCount);
         Assert.Equal(0, client.Await(client.BeginCreate("/mine", flags: 1)).Error);

@@ -5,7 +5,7 @@ using static Quorate.Tests.Kits.Zones;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Syncs and snapshots over long round trips.</summary>
+/// <summary>Tests syncs, session keep-alives and snapshot transfers over high-latency links between members.</summary>
 public class FarZoneTests
 {
     [Theory]
@@ -24,7 +24,10 @@ public class FarZoneTests
     public void Confirmation_rounds_for_an_observer_do_not_delay_a_sync_at_a_voter() =>
         Assert.InRange(LongestSync(new(new int[4], observers: 1), follower: 1, other: 4), 150, 156);
 
-    /// <summary>Returns the worst latency of many syncs, in milliseconds. Each member on the path may batch requests for 5 ms.</summary>
+    /// <summary>
+    /// Sends 200 syncs through the given follower while a client of another member pings, and returns the worst sync latency in
+    /// milliseconds. The result includes up to 5 ms of batching at each member that handles the sync.
+    /// </summary>
     private static double LongestSync(Zones zones, int follower, int other)
     {
         var (world, sent, longest) = (zones.World, new Queue<Instant>(), TimeSpan.Zero);
@@ -55,7 +58,8 @@ public class FarZoneTests
         zones.Run(Second);
         zones.Replied = replies.Add;
         zones.Fate = static (flight, kind) => flight.To.Value == 3 && kind == PeerKind.Append ? null : TimeSpan.Zero;
-        // The first read's touch is reported immediately. The second's reaches the leader after it has applied the close.
+        // Each read makes the follower report the session as active. The first report is sent immediately. The second reaches the leader
+        // only after it has closed the session, so the leader rejects it.
         zones.World.Client("closer").Get("/");
         zones.Run(Second / 1000);
         zones.World.Client("closer").Get("/");
@@ -96,7 +100,7 @@ public class FarZoneTests
     {
         var zones = WithFarMemberBehind(megabytes: 25);
         Assert.InRange(Transfer(zones).TotalSeconds, 2.5, 3.1);
-        // Both members flush the file in parts, so that their journals do not wait for all of it.
+        // Sender and receiver both flush the snapshot file incrementally, so that journal flushes never wait behind one huge flush.
         foreach (var member in (int[])[1, 3])
             Assert.InRange(
                 zones.World[member].Disk.Log.Count(static line => line.StartsWith("DiskFlush Snapshot", StringComparison.Ordinal)), 6, 7);

@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Frames that no correct member sends. They are dropped, or do no harm, and all members continue.</summary>
+/// <summary>Tests that the cluster keeps serving when members receive peer frames that no correct member would send.</summary>
 public class ForgedFrameTests
 {
     private const ulong Ticket = 1 << 20;
@@ -20,7 +20,7 @@ public class ForgedFrameTests
         { (byte)CommandKind.Write, OpCode.Create, 7, 10 },
         { (byte)CommandKind.CloseSession, OpCode.CloseSession, 7, 0 },
         { (byte)CommandKind.CreateSession, default, 0, 0 },
-        { (byte)CommandKind.CreateSession, default, 0, SessionCommand.Length },   // with a timeout of zero
+        { (byte)CommandKind.CreateSession, default, 0, SessionCommand.Length },   // the all-zero body requests a session timeout of zero
         { (byte)CommandKind.Attach, default, 0, 3 },
         { 99, default, 0, 0 },
     };
@@ -85,7 +85,8 @@ public class ForgedFrameTests
                 trio.Advance(TimeSpan.FromMilliseconds(chance.Next(200)));
         }
         Assert.All(trio.Members, static member => Assert.Null(member.Failure));
-        // A forged frame may claim that a member has entries that the leader lacks. Then that member may stop, but the others continue.
+        // A forged frame can make a follower appear to have entries that the leader lacks, and that follower may then shut down. So require
+        // only a majority to keep serving.
         trio.Until(() => trio.Ensemble.Leader is { State: ServerState.Serving }
             && trio.Members.Count(static member => member.State is ServerState.Serving) >= 2);
         client = trio.Connect(trio.Leader);

@@ -5,7 +5,10 @@ using static Quorate.Tests.Kits.Zones;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Leader priorities. In each test the distant member, 3, leads at first.</summary>
+/// <summary>
+/// Tests that leadership moves to the healthy voter with the highest configured priority. Member 3, which is far from the others, is the
+/// initial leader.
+/// </summary>
 public class PriorityTests
 {
     [Theory]
@@ -123,7 +126,9 @@ public class PriorityTests
             Fate = static (flight, kind) => flight.From.Value == 1 && kind is PeerKind.Vote or PeerKind.PreVote ? null : TimeSpan.Zero,
         };
         zones.Run(200 * Second);
-        Assert.InRange(zones.Transfers, 4, 9);   // two leaders each try after 5, 10, 20, 40 and 80 s; about 25 without backoff
+        // With exponential backoff, each of the other two members retries as leader after 5, 10, 20, 40 and 80 s. Without backoff there
+        // would be about 25 transfers.
+        Assert.InRange(zones.Transfers, 4, 9);
     }
 
     [Fact]
@@ -196,7 +201,8 @@ public class PriorityTests
         var zones = new Zones([2, priority, 0]);
         zones.Until(() => zones.Leader == 1);
         zones.Run(Second);
-        zones.Fate = static (_, kind) => kind is PeerKind.PreVote or PeerKind.PreVoteResponse ? Second / 20 : TimeSpan.Zero;   // they cross
+        // Delay the pre-vote messages, so that the two candidates' requests are in flight at the same time.
+        zones.Fate = static (_, kind) => kind is PeerKind.PreVote or PeerKind.PreVoteResponse ? Second / 20 : TimeSpan.Zero;
         zones.World.End(1, keeps: null);
         zones.Until(() => zones.Leader != 0);
         Assert.Equal(winner, zones.Leader);

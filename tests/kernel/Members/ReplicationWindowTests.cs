@@ -5,13 +5,17 @@ using static Quorate.Tests.Kits.Zones;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Bursts of writes that must reach the far member 3 (kernel/docs/design/consensus.md#the-replication-window).</summary>
+/// <summary>
+/// Tests that the replication window adapts to the link's bandwidth when bursts of writes are sent to a distant follower, member 3
+/// (kernel/docs/design/consensus.md#the-replication-window).
+/// </summary>
 public class ReplicationWindowTests
 {
     private const double Wide = 100_000_000;
 
     /// <summary>
-    /// An earlier burst ran while the link had high bandwidth. With the small log ring, most entries are read from the journal.
+    /// A first burst on a fast link grows the replication window, and then the bandwidth drops. In the case with a 5 MiB in-memory log, the
+    /// leader has to read most entries back from disk.
     /// </summary>
     [Theory]
     [InlineData(2_500_000, 1_000_000, 16), InlineData(2_500_000, 50_000, 5), InlineData(500_000, 20_000, 16)]
@@ -44,7 +48,8 @@ public class ReplicationWindowTests
     }
 
     /// <summary>
-    /// At the fixed limit of 8 MiB per round trip, a burst takes about 0.5 s. The first is slower, because the window must grow.
+    /// With the replication window at its maximum of 8 MiB per round trip, a 24 MB burst takes about 0.5 s. The first burst takes longer,
+    /// because the window has to grow to that size.
     /// </summary>
     [Theory]
     [InlineData(1_000_000), InlineData(100_000)]
@@ -91,7 +96,7 @@ public class ReplicationWindowTests
         zones.World.Client("writer").Create($"/{zones.World.Now.Ticks}", "");
     }
 
-    /// <summary>Returns the time until the far member has applied a burst.</summary>
+    /// <summary>Sends a burst of writes, and returns how long it takes until the distant member 3 has applied them all.</summary>
     private static TimeSpan Replicate(Zones zones, int megabytes, int entryBytes)
     {
         var before = zones.World[3].Server.ZnodeCount;

@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Leadership transfers while the members change.</summary>
+/// <summary>Tests leadership transfers and shutdowns that overlap with a membership change.</summary>
 public class TransferTests
 {
     private static readonly Limits s_small = new()
@@ -23,7 +23,10 @@ public class TransferTests
         return new(voters, observers, settings, s_small, (id, text) => _output.Add($"{id} {text}"), _output.Add);
     }
 
-    /// <summary>Member 1 starts a transfer to member 2 while the change that removes the vote of member 2 waits for its disk.</summary>
+    /// <summary>
+    /// Starts the given reconfig, which takes away member 2's vote, and stalls the followers' disks so that it cannot commit. Then sends
+    /// the leader <paramref name="request"/>, which makes it try to transfer leadership.
+    /// </summary>
     private static ServerWorld Transferring(ServerWorld world, string? joining, string? leaving, OperatorRequest request)
     {
         world.Elect(1);
@@ -86,7 +89,10 @@ public class TransferTests
         Assert.Equal("1 3", world[3].Server.Membership.ToString());
     }
 
-    /// <summary>A sole voter with an observer has timers, but must not ask for immediate ticks while it waits for its disk.</summary>
+    /// <summary>
+    /// A sole voter that has an observer still runs Raft timers. If an expired timer stayed due while the voter waits for its disk, the
+    /// host would deliver ticks in a busy loop.
+    /// </summary>
     [Fact]
     public void A_sole_voter_does_not_spin_while_it_waits_for_its_disk()
     {

@@ -8,8 +8,9 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Recipes;
 
 /// <summary>
-/// Contenders with a simple tree. Replies and events arrive in any order, events sometimes twice, and connections break at any time. They
-/// can rely only on the order in which requests are carried out.
+/// A test harness that runs several lock contenders against a minimal model of the server. Replies and watch events arrive in random order,
+/// events are sometimes duplicated, and connections break at any time. The only guarantee is that each contender's requests are executed in
+/// the order they were sent.
 /// </summary>
 internal sealed class ContenderGroup
 {
@@ -31,7 +32,10 @@ internal sealed class ContenderGroup
 
     public IReadOnlyList<Participant> Participants => _participants;
 
-    /// <summary>Lets a random event happen. Returns false if none is left.</summary>
+    /// <summary>
+    /// Advances a random contender by one request, reply or watch event, or occasionally breaks its connection if
+    /// <paramref name="withBreaks"/> is true. Returns false if nothing is pending.
+    /// </summary>
     public bool Step(bool withBreaks)
     {
         var busy = Array.FindAll(_participants, static participant => participant.IsBusy);
@@ -45,7 +49,7 @@ internal sealed class ContenderGroup
         return true;
     }
 
-    /// <summary>Deletes a random znode of the queue, as another client could.</summary>
+    /// <summary>Deletes a random contender's lock znode, as an unrelated client could.</summary>
     public void DeleteAny()
     {
         if (_tree.Count > 0)
@@ -89,7 +93,7 @@ internal sealed class ContenderGroup
 
         public int Wins { get; private set; }
 
-        /// <summary>The names of the znodes that exist and were created before the contender's own.</summary>
+        /// <summary>The names of the existing lock znodes that are ahead of this contender's znode, in other words older than it.</summary>
         public IEnumerable<byte[]> Earlier => from znode in _group._tree
                                               where znode.Value.Czxid < Contender.Token.Value
                                               select Encoding.UTF8.GetBytes(znode.Key[3..]);
@@ -104,7 +108,9 @@ internal sealed class ContenderGroup
                 _replies.Add(new(RecipeInputKind.Event, 0, default, default, Encoding.UTF8.GetBytes(path)));
         }
 
-        /// <summary>Carries out the oldest request, or delivers a reply or an event.</summary>
+        /// <summary>
+        /// Randomly either executes this contender's oldest pending request, or delivers one of its replies or watch events.
+        /// </summary>
         public void Advance()
         {
             if (_asked.Count > 0 && (_replies.Count == 0 || _group._random.Below(2) == 0))
@@ -120,7 +126,10 @@ internal sealed class ContenderGroup
             Feed(letter);
         }
 
-        /// <summary>Carries out some of the pending requests and drops the others. Their replies are lost.</summary>
+        /// <summary>
+        /// Simulates a lost connection. The server executes a random prefix of the pending requests, but the contender gets ConnectionLoss
+        /// for every request whose reply it has not yet received.
+        /// </summary>
         public void BreakConnection()
         {
             var lost = _asked.ToArray();

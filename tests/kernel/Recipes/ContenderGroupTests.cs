@@ -3,7 +3,7 @@ using Quorate.Kernel.Recipes;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>Many contenders for a lock, with replies and events in all possible orders.</summary>
+/// <summary>Tests the safety and liveness of locks and semaphores when replies and watch events arrive in random order.</summary>
 public sealed class ContenderGroupTests
 {
     private const int Seeds = 300;
@@ -36,7 +36,8 @@ public sealed class ContenderGroupTests
     }
 
     /// <summary>
-    /// Most contenders share a local queue, as the contenders of one session do. Some give up, and some lose their znodes.
+    /// Contenders in one session share a <c>LocalQueue</c>, which can spare them from listing the lock's children. Here most contenders
+    /// share one, some give up waiting, and some have their znodes deleted.
     /// </summary>
     [Fact]
     public void Contenders_that_skip_listing_the_queue_overtake_nobody_and_all_get_their_turn()

@@ -7,7 +7,7 @@ using static Quorate.Tests.Recipes.ScriptedContender;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>The index of a session's contenders.</summary>
+/// <summary>Tests the table that indexes a session's lock contenders by deadline, watched znode and lock path.</summary>
 public sealed class ContenderTableTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>A contender in a queue: joining, waiting, acquiring and releasing.</summary>
+/// <summary>Tests the lock recipe's state machine for one contender: creating its znode, waiting, acquiring and releasing.</summary>
 public sealed class ContenderTests
 {
     [Fact]
@@ -87,11 +87,12 @@ public sealed class ContenderTests
     {
         var scripted = new ScriptedContender();
         scripted.Created("~lock-0000000003").Read(0x77).Listed("other-lock-0000000002", "~lock-0000000003").TakeOutput();
-        scripted.Event("other-lock-0000000002").Event("other-lock-0000000002");   // received twice, before the reply to the read
+        // The predecessor's deletion event arrives twice, and before the reply to the getData that set the watch.
+        scripted.Event("other-lock-0000000002").Event("other-lock-0000000002");
         Assert.Equal("GetChildren /q", scripted.TakeOutput());
         scripted.Event("other-lock-0000000002");
         Assert.Equal("GetChildren /q", scripted.Listed("other-lock-0000000002", "~lock-0000000003").TakeOutput());
-        scripted.Read(0x66, owner: 5);   // a late reply to an earlier read
+        scripted.Read(0x66, owner: 5);   // the late reply to the getData on the deleted predecessor must be ignored
         Assert.Equal("Won 0x77", scripted.Listed("~lock-0000000003").TakeOutput());
     }
 
@@ -113,7 +114,8 @@ public sealed class ContenderTests
         scripted.Break().Become(SessionState.Connected).Answer(OpCode.Sync).TakeOutput();
         Assert.Equal("Create /q/~lock-", scripted.Listed("other-lock-0000000003").TakeOutput());
         scripted.Break().TakeOutput();
-        Assert.Equal("Sync /q; GetChildren /q", scripted.Break().TakeOutput());   // the search itself may be lost
+        // The connection breaks again while the contender is looking for its znode, so the search starts over.
+        Assert.Equal("Sync /q; GetChildren /q", scripted.Break().TakeOutput());
         Assert.Equal("Create /q/~lock-", scripted.Answer(OpCode.Sync).Answer(OpCode.GetChildren, ErrorCode.NoNode).TakeOutput());
         Assert.Equal("Create /q/~lock-", scripted.Done(OpCode.Create, RequestOutcome.NotExecuted, ErrorCode.ConnectionLoss).TakeOutput());
     }
@@ -180,9 +182,9 @@ public sealed class ContenderTests
     {
         var scripted = ScriptedContender.Waiting();
         Assert.Equal("Create /q/~lock-", scripted.Event("~lock-0000000003").TakeOutput());
-        scripted.Event("other-lock-0000000002");   // irrelevant now
+        scripted.Event("other-lock-0000000002");   // an event for the former predecessor must now be ignored
         Assert.Equal("GetData /q/~lock-0000000007; GetChildren /q", scripted.Created("~lock-0000000007").TakeOutput());
-        // deleted again, before its event arrives
+        // The new znode is deleted too. The contender notices from the child list, before any watch event arrives.
         Assert.Equal("Create /q/~lock-", scripted.Listed("other-lock-0000000002").TakeOutput());
     }
 

@@ -6,7 +6,8 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Recipes;
 
 /// <summary>
-/// Contenders of one session skip listing the queue when they know their predecessor (kernel/docs/design/client.md#recipes).
+/// Tests that a lock contender skips getChildren when it already knows its predecessor, because that predecessor belongs to the same
+/// session (kernel/docs/design/client.md#recipes).
 /// </summary>
 public sealed class LocalQueueTests
 {
@@ -36,7 +37,10 @@ public sealed class LocalQueueTests
         Assert.Equal("GetChildren /q", next.Read(0x77).Event(ahead).TakeOutput());
     }
 
-    /// <summary>The path may have been deleted and created again, so that another client has the holder's number.</summary>
+    /// <summary>
+    /// Consecutive sequence numbers alone do not prove that the waiter is next. The lock path may have been deleted and recreated, which
+    /// restarts the numbering, so the preceding number may now belong to another client.
+    /// </summary>
     [Fact]
     public void A_successor_lists_the_queue_if_it_never_saw_the_holder_coexist_with_its_own_znode()
     {

@@ -2,7 +2,7 @@ using Quorate.Kernel.Recipes;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>The predecessors of a contender, according to the names of the znodes.</summary>
+/// <summary>Tests which earlier znodes block a contender, based on the lock mode that is encoded in each znode's name.</summary>
 public sealed class LockModeTests
 {
     [Theory]

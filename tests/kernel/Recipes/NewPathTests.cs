@@ -4,7 +4,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>A session that has locked a new path expects the next path to be new too, and creates it without a failed attempt.</summary>
+/// <summary>
+/// Tests the speculative creation of a lock's parent znodes. If a session had to create the parents of its previous lock, it creates those
+/// of its next lock up front, which saves a round trip that would fail with NoNode.
+/// </summary>
 public sealed class NewPathTests
 {
     private const string Own = "~lock-0000000000";

@@ -4,13 +4,13 @@ using Quorate.Kernel.Recipes;
 
 namespace Quorate.Tests.Recipes;
 
-/// <summary>A registration in isolation, with one znode and all events that can affect it.</summary>
+/// <summary>Tests the registration recipe, which keeps an ephemeral znode in place, against a model of that single znode.</summary>
 public class RegistrationTests
 {
     private static readonly SessionId Ours = new(7), Former = new(5);
     private static readonly byte[] Words = [1, 2], Others = [3];
 
-    /// <summary>A znode on a server, with the effects of the registration's requests and their watches.</summary>
+    /// <summary>A model of one znode on a server. It executes the registration's requests, and fires its watch on each change.</summary>
     private sealed class OneZnode
     {
         public SessionId? Owner { get; private set; }
@@ -35,7 +35,7 @@ public class RegistrationTests
             Tell();
         }
 
-        /// <summary>Carries out the pending request. Returns the reply, which the test may deliver.</summary>
+        /// <summary>Executes the given registration's pending request, and returns the reply for the test to deliver or drop.</summary>
         public (ErrorCode Error, Stat Stat, byte[] Data) Do(Registration registration, SessionId session)
         {
             switch (registration.Request)
@@ -203,8 +203,8 @@ public class RegistrationTests
     }
 
     /// <summary>
-    /// Random lost replies, deletions and replacements by other clients. In the end, the registration must know the true state, and after
-    /// its release nothing of it may remain.
+    /// Randomly loses replies, and lets other clients delete or replace the znode. Afterwards the registration must report correctly
+    /// whether it owns the znode, and releasing it must delete the znode.
     /// </summary>
     [Fact]
     public void After_any_events_the_registration_knows_its_true_state() =>

@@ -8,7 +8,8 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Recipes;
 
 /// <summary>
-/// A contender whose service is the test, which determines all replies and their times. In its output, its own prefix is shown as ~.
+/// A test harness for one lock contender. The test plays the server, and chooses every reply and its timing. In znode names, ~ stands for
+/// the contender's unique name prefix.
 /// </summary>
 internal sealed partial class ScriptedContender
 {
@@ -55,7 +56,7 @@ internal sealed partial class ScriptedContender
 
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    /// <summary>Returns the requests and notifications since the last call.</summary>
+    /// <summary>Returns, as one line of text, the requests and state changes that the contender has emitted since the last call.</summary>
     public string TakeOutput()
     {
         var said = string.Join("; ", _output);
@@ -129,7 +130,7 @@ internal sealed partial class ScriptedContender
             writer.Buffer(Bytes(FullName(name)));
     });
 
-    /// <summary>Breaks the connection. The pending requests get no replies.</summary>
+    /// <summary>Simulates a lost connection, which fails every pending request with ConnectionLoss.</summary>
     public ScriptedContender Break()
     {
         Become(SessionState.Suspended);
@@ -138,7 +139,7 @@ internal sealed partial class ScriptedContender
         return this;
     }
 
-    /// <summary>Creates a contender that leads, with the fencing token 0x77.</summary>
+    /// <summary>Creates a contender that holds the lock, with the fencing token 0x77.</summary>
     public static ScriptedContender Leading()
     {
         var scripted = new ScriptedContender();
@@ -147,7 +148,7 @@ internal sealed partial class ScriptedContender
         return scripted;
     }
 
-    /// <summary>Creates a contender that waits for _c_other-lock-0000000002.</summary>
+    /// <summary>Creates a contender that is waiting for the lock behind another session's znode, other-lock-0000000002.</summary>
     public static ScriptedContender Waiting(Instant? waitUntil = null)
     {
         var scripted = new ScriptedContender(waitUntil: waitUntil);

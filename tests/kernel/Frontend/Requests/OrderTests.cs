@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The order of a connection's requests, independent of batches and commits.</summary>
+/// <summary>Tests that a connection's requests take effect in the order they were sent, however they are batched and committed.</summary>
 public class OrderTests
 {
     [Fact]
@@ -66,7 +66,7 @@ public class OrderTests
         client.Create("/a", "0").Ephemeral("/e").SendAll().Take();
         world.Wait(3.99);
         world.SlowDisk = true;
-        world.Wait(0.02);   // the expiry is in the log, and waits for the disk
+        world.Wait(0.02);   // the entry that expires the session is now in the log, but not yet flushed
         world.Batch(() =>
         {
             client.Exists("/e").SendAll();
@@ -83,7 +83,7 @@ public class OrderTests
         var client = world.Client(timeout: 4000);
         client.Ephemeral("/e").SendAll().Take();
         world.Wait(3.99);
-        world.Sleep(0.02);   // due, but not late enough for the host to notice
+        world.Sleep(0.02);   // the session timeout has passed, but the delay is too short to count as a host pause
         world.Batch(() =>
         {
             world.Deliver(InputKind.Tick, 0, default);
@@ -96,7 +96,7 @@ public class OrderTests
     [Fact]
     public void Zxids_in_reply_headers_never_decrease_after_a_sync()
     {
-        // The client compares the zxid of each reply with the previous one.
+        // The assertion is in the test client, which checks that no reply has a lower zxid than the previous reply.
         var world = SoloWorld.Serving();
         var (client, other) = (world.Client(), world.Client());
         client.Create("/a").SendAll().Take();
@@ -155,7 +155,7 @@ public class OrderTests
             return world.Server.Machine.Zxid.Value - before;
         }
         Assert.Equal(1, Taken(() => client.Create("/a")));
-        Assert.Equal(1, Taken(() => client.Create("/a")));                                                  // NodeExists
+        Assert.Equal(1, Taken(() => client.Create("/a")));                                                  // fails with NodeExists
         Assert.Equal(1, Taken(() => client.Delete("/missing")));
         Assert.Equal(0, Taken(() => client.Request("malformed", OpCode.SetData, w => w.Int(77))));
         Assert.Equal(1, Taken(() => client.Request("malformed", OpCode.Multi, w => w.Int(77))));
@@ -163,7 +163,8 @@ public class OrderTests
         Assert.Equal(0, Taken(() => client.Get("/a")));
         Assert.Equal(0, Taken(() => client.Sync("/a").Ping()));
         Assert.Equal(0, Taken(() => client.Request("reconfig", OpCode.Reconfig, w => w.Int(1))));           // malformed
-        var attached = client.Reattach();                                                                   // an attach takes no zxid
+        // reattaching a session consumes no zxid
+        var attached = client.Reattach();
         client = attached;
         Assert.Equal(1, Taken(() => client.Set("/a", "1")));
         Assert.Equal(0, Taken(() => client.Request("unknown", (OpCode)999, _ => { })));

@@ -255,7 +255,7 @@ public class PipelineTests
             client.Send(RequestFrames.Create(xid, "/n" + xid));
         }
         Assert.True(client.IsThrottled);
-        client.Send(RequestFrames.Create(5, "/n5"));   // the host had received it already
+        client.Send(RequestFrames.Create(5, "/n5"));   // a request that the host had already read before throttling began
         world.ApplyOne();
         world.ApplyOne();
         Assert.True(client.IsThrottled);
@@ -410,7 +410,7 @@ public class PipelineTests
         Assert.Equal(1, _world.Machine.Sessions.Count);
     }
 
-    /// <summary>The random events of clients and server.</summary>
+    /// <summary>The client and server actions that the property test interleaves at random.</summary>
     private enum Move { Set, Get, Sync, Ping, Unrelated, ApplyOne, Answer, Confirm, ToggleLog, Stall, Drain }
 
     [Fact]
@@ -447,7 +447,9 @@ public class PipelineTests
         }
     }
 
-    /// <summary>A client that is the only one to write its znode. So the expected result of each read is known when it is sent.</summary>
+    /// <summary>
+    /// A client that is the only writer of its znode, so it can predict the result of each read at the time it sends the read.
+    /// </summary>
     private sealed class Pipelined
     {
         private readonly FrontWorld _world;

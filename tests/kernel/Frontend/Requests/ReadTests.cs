@@ -180,7 +180,7 @@ public class ReadTests
         Assert.Equal(ErrorCode.Ok, MultiHeader.Read(ref reader).Error);
     }
 
-    /// <summary>A small request can name a large znode many times.</summary>
+    /// <summary>Without a limit, a small request that reads the same large znode many times would produce a huge reply.</summary>
     [Fact]
     public void A_multiRead_has_a_reply_of_limited_size_and_further_reads_fail()
     {

@@ -35,7 +35,8 @@ public class ReconfigReplyTests
         client.TakeAll();
         client.Send(Reconfig(2));
         _world.Settle();
-        Assert.Equal(["NodeDataChanged /zookeeper/config"], client.TakeAll());   // changed, but not complete
+        // the config znode has changed, but the reconfig is not complete, so there is no reply yet
+        Assert.Equal(["NodeDataChanged /zookeeper/config"], client.TakeAll());
         _world.Log(new() { Kind = CommandKind.Membership, ReconfigDecision = End });
         _world.Settle();
         var reply = client.Take();

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Frontend;
 
 public class ExpiryTests
 {
-    /// <summary>A session table, the leader's view of it, and a clock in milliseconds.</summary>
+    /// <summary>A test harness that combines a session table, the leader's expiry tracker and a manual clock in milliseconds.</summary>
     private sealed class World
     {
         public readonly Sessions Sessions = new();
@@ -55,7 +55,9 @@ public class ExpiryTests
             return Expired();
         }
 
-        /// <summary>Pauses the host, so that it is late for a deadline.</summary>
+        /// <summary>
+        /// Simulates a host that plans to sleep for <paramref name="awaited"/> ms but wakes up <paramref name="late"/> ms too late.
+        /// </summary>
         public void Sleep(long awaited, long late)
         {
             var ranAt = Now.Instant;
@@ -195,7 +197,8 @@ public class ExpiryTests
         var row = world.Open(7, 10_000);
         world.Milliseconds += 1000;
         world.Attach(row, 4000);
-        Assert.Empty(world.ExpiredAfter(9999));    // the response may be lost, and the client still relies on ten seconds
+        // The connect response with the shorter timeout may be lost, in which case the client still relies on the old 10 s timeout.
+        Assert.Empty(world.ExpiredAfter(9999));
         Assert.Equal([7], world.ExpiredAfter(1));
 
         world = new World();
@@ -252,7 +255,7 @@ public class ExpiryTests
         var row = world.Open(1, 4000);
         world.Open(2, 4000);
         world.Open(3, 30_000);
-        world.Sleep(awaited: 4000, late: 20_000);       // the pings of the first client wait in the inbox
+        world.Sleep(awaited: 4000, late: 20_000);       // during the pause, the pings of session 1 queue up unread
         Assert.Empty(world.Expired());
         Assert.Equal(world.Now.Instant + Expiry.DrainTimeMax, world.Expiry.NextDeadline);
         Assert.True(world.Touch(row));
@@ -262,7 +265,10 @@ public class ExpiryTests
         Assert.Equal([3], world.ExpiredAfter(1));
     }
 
-    /// <summary>An idle server may pause for a long time and still be only a little late for its next deadline.</summary>
+    /// <summary>
+    /// An idle server's next deadline is far away, so even a long pause, during which pings queue up unread, may overrun that deadline only
+    /// slightly.
+    /// </summary>
     [Fact]
     public void A_slightly_late_host_reads_its_pending_input_first_too()
     {
@@ -314,9 +320,10 @@ public class ExpiryTests
         var row = world.Open(1, 4000);
         world.Open(2, 4000);
         world.Milliseconds += 4000;
-        Assert.Empty(Batch(taken: 256, served: 0));   // 300 inputs wait
+        Assert.Empty(Batch(taken: 256, served: 0));   // 300 inputs are queued, and any of them could be a ping
         Assert.Empty(Batch(taken: 256, served: 16));
-        Assert.Empty(Batch(taken: 256, served: 16));  // the inputs are consumed, but 20 connections still wait for a turn
+        // Those 300 inputs are now processed, but 20 connections are still waiting to be served, so no session may expire yet.
+        Assert.Empty(Batch(taken: 256, served: 16));
         Assert.Empty(Batch(taken: 256, served: 16));
         Assert.True(world.Touch(row));
         Assert.Equal([2], Batch(taken: 256, served: 16));
@@ -344,11 +351,13 @@ public class ExpiryTests
 
     private enum Step { Wait, Oversleep, Open, Close, Touch, Attach, FirstRequest }
 
-    /// <summary>The true state of a session, independent of the leader's view.</summary>
+    /// <summary>The reference model of one session, against which the leader's expiry decisions are checked.</summary>
     private sealed class Truth
     {
         public long Heard;
-        /// <summary>The timeouts that the client may assume.</summary>
+        /// <summary>
+        /// The session timeouts that the client may still rely on, since it may have missed the latest connect responses.
+        /// </summary>
         public readonly List<int> Believed = [];
     }
 
@@ -443,11 +452,12 @@ public class ExpiryTests
 
             static long Reading(long from, long to) => Math.Clamp(to - from, 100, 1000);
 
-            // Returns how much of the host's lateness since a time could have been spent processing the preceding batches.
+            // A host may miss a deadline because it is busy with the preceding batch rather than paused. Returns how much of its total
+            // lateness since the given time may have been such processing time.
             double Worked(long since) => delays.Where(delay => delay.From >= since).Sum(delay =>
                 Math.Clamp(delay.RanAt + Reading(delay.From, delay.To) / 4.0 - delay.From, 0, delay.To - delay.From));
 
-            // Returns how long the host ran between two times.
+            // Returns how long the host ran between the two given times, excluding its pauses.
             long Ran(long since, long until) =>
                 until - since - delays.Sum(delay => Math.Max(0, Math.Min(until, delay.To) - Math.Max(since, delay.From)));
         }, iter: 1000);

@@ -3,7 +3,9 @@ using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The sessions that a member reports to the leader, and the matching of replies to reports.</summary>
+/// <summary>
+/// Tests which sessions a member reports to the leader as active, and how it matches the leader's replies to its reports.
+/// </summary>
 public class TouchReportsTests
 {
     private static readonly SessionId Session = new(0x1_0000_0007);
@@ -75,7 +77,7 @@ public class TouchReportsTests
         connection.MarkGone();
     }
 
-    /// <summary>Writes a report, or repeats the outstanding one. Returns its touches.</summary>
+    /// <summary>Writes a new touch report, or retransmits the unanswered one if there is one. Returns the touches in that report.</summary>
     private List<TouchReport> SendReport()
     {
         _bytes.Clear();

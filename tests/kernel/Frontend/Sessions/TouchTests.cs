@@ -2,7 +2,10 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Pongs and syncs wait until the session's touch can be recorded, but not forever.</summary>
+/// <summary>
+/// Tests that replies to pings and syncs are withheld until the leader has recorded the session as active (a touch), and are sent once it
+/// has.
+/// </summary>
 public class TouchTests
 {
     private readonly FrontWorld _world = new();
@@ -72,7 +75,10 @@ public class TouchTests
         Assert.Contains(CommandKind.Touched, _world.Proposed);
     }
 
-    /// <summary>Advances the time while the only session is silent. Returns the silence that the log records.</summary>
+    /// <summary>
+    /// Advances the clock while the only session sends nothing. Returns the duration of silence that the leader would record in the log, or
+    /// zero if the session has expired.
+    /// </summary>
     private TimeSpan Silence(int milliseconds)
     {
         _world.Wait(milliseconds);

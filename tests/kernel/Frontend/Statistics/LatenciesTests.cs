@@ -8,7 +8,7 @@ public class LatenciesTests
     [Fact]
     public void Percentiles_overestimate_by_at_most_one_part_in_32()
     {
-        // Random bit lengths, so that all magnitudes occur.
+        // Shift by a random amount, so that the latencies cover all orders of magnitude.
         var latency = Gen.Select(Gen.Long[0, long.MaxValue], Gen.Int[24, 63], (bits, shift) => bits >> shift);
         Gen.Select(latency.Array[1, 300], Gen.Int[1, 1000]).Sample((values, thousandths) =>
         {

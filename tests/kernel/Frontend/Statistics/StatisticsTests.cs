@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The statistics of a server match the events.</summary>
+/// <summary>Tests that a server's counters and timings reflect what the server actually did.</summary>
 public class StatisticsTests
 {
     [Fact]
@@ -17,7 +17,8 @@ public class StatisticsTests
         client.Create("/a").Set("/a", "x").Get("/a").SendAll();
         world.Wait(5);
         Assert.True(silent.IsClosedByServer);
-        // Two sessions, two writes, one silent-session entry and one expiry. Reads are not proposed.
+        // The six proposals are two session creations, two writes, one entry that records a session as silent, and one expiry. Reads are
+        // not proposed.
         Assert.Equal((6, 6, 1), (statistics.Proposals - proposals, statistics.Commits - commits, statistics.SessionsExpired));
         var sizes = statistics.ProposalSize;
         Assert.True(sizes.Min > 0 && sizes.Min < sizes.Max);

@@ -4,15 +4,21 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Delayed one-shot child events on large directories with many watchers (kernel/docs/design/watches.md#delayed-events).</summary>
+/// <summary>
+/// Tests that the server delays one-shot child watch events of a znode with many children and many watchers, so that the watchers re-read
+/// the child list less often (kernel/docs/design/watches.md#delayed-events).
+/// </summary>
 public class DelayedEventTests
 {
     private const string Changed = "NodeChildrenChanged /d";
 
-    /// <summary>At this rate, even a few watchers count as a thundering herd.</summary>
+    /// <summary>A pacing rate so low that even a few watchers count as a thundering herd and have their events delayed.</summary>
     private static readonly Limits LowRate = new() { PacedBytesPerSecond = 256 << 10 };
 
-    /// <summary>Consumers read the whole list after each event, as Dubbo's do, while 100 providers start within 5 s.</summary>
+    /// <summary>
+    /// Models a Dubbo service registry: 100 providers register within 5 s, and every consumer re-reads the whole child list after each
+    /// watch event.
+    /// </summary>
     [Theory]
     [InlineData(1000, 600), InlineData(300, 600), InlineData(1000, 200)]
     public void In_a_herd_a_consumer_reads_at_most_eight_times_the_final_list(int consumers, int nameBytes)
@@ -32,7 +38,10 @@ public class DelayedEventTests
         Assert.InRange(total, last, 8 * last);
     }
 
-    /// <summary>The next entry is added only when all hosts have read the previous one, as in ClickHouse's distributed DDL queue.</summary>
+    /// <summary>
+    /// Models ClickHouse's distributed DDL queue. The next entry is added only after all hosts have read the previous one, so any event
+    /// delay slows the whole queue.
+    /// </summary>
     [Theory]
     [InlineData(12, 15), InlineData(30, 40)]
     public void Child_events_of_a_long_queue_with_few_watchers_are_delayed_only_briefly(int hosts, int millisecondsMax)
@@ -50,7 +59,10 @@ public class DelayedEventTests
         }
     }
 
-    /// <summary>Each waiter watches the children. The directory also has older children that do not contend for the lock.</summary>
+    /// <summary>
+    /// Models a lock whose waiters all watch the children of the lock's parent znode. That znode also has older children that do not
+    /// contend for the lock.
+    /// </summary>
     [Theory]
     [InlineData(false), InlineData(true)]
     public void The_next_holder_of_a_lock_hears_of_a_release_at_once(bool isEventHeldAlready)
@@ -177,7 +189,7 @@ public class DelayedEventTests
         registry.ListAll("/e").ListAll().Add();
         registry.Writer.Call(RequestFrames.Create(1, "/e/2"));
         Assert.False(registry.Watchers[0].HasReceived);
-        registry.World.Wait(400);   // the delay of /e, which is shorter than that of /d
+        registry.World.Wait(400);   // long enough for the event delay of /e to elapse, but not the longer delay of /d
         Assert.Equal([Changed, "NodeChildrenChanged /e"], registry.Watchers[0].TakeAll());
     }
 
@@ -238,7 +250,7 @@ public class DelayedEventTests
         Assert.Null(unseenFor);
     }, iter: 20);
 
-    /// <summary>The directory /d, and clients that have a watch on its children.</summary>
+    /// <summary>A test harness with a znode /d, a client that adds children to /d, and clients that watch those children.</summary>
     private sealed class Registry
     {
         private readonly int _nameBytes;
@@ -280,7 +292,9 @@ public class DelayedEventTests
             return this;
         }
 
-        /// <summary>Makes two changes. The events of the first go out, and those of the second are held.</summary>
+        /// <summary>
+        /// Leaves every watcher with a delayed event. This takes two new children, because the first event is never delayed.
+        /// </summary>
         public Registry Holding()
         {
             Add();

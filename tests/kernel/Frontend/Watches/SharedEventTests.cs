@@ -3,12 +3,15 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The limits of a transaction whose events many watchers share (kernel/docs/design/watches.md#shared-events).</summary>
+/// <summary>
+/// Tests the per-transaction limits on watch events when many watchers share one encoded copy of the events
+/// (kernel/docs/design/watches.md#shared-events).
+/// </summary>
 public class SharedEventTests
 {
     private const int Watchers = 50, Ephemerals = 100, NameBytes = 200, Persistent = 0, Recursive = 1;
 
-    /// <summary>Slightly more than the size of one copy of all deletion events.</summary>
+    /// <summary>Slightly more than the total size of the deletion events that a single watcher receives for all the ephemerals.</summary>
     private const int EventBytes = Ephemerals * (NameBytes + 40);
 
     [Fact]
@@ -28,7 +31,10 @@ public class SharedEventTests
             EndSession(new() { NotificationBytesPerTransaction = EventBytes / 2 }, Recursive),
             static watcher => Assert.True(watcher.IsClosedByServer));
 
-    /// <summary>Deletion events are interleaved with the child events, so each child event needs a separate effect per watcher.</summary>
+    /// <summary>
+    /// In the shared buffer, the child events alternate with deletion events that these watchers do not receive. Each child event therefore
+    /// needs its own send effect for every watcher.
+    /// </summary>
     [Fact]
     public void Shared_events_that_need_memory_per_watcher_count_towards_the_limit_per_watcher() =>
         Assert.All(
@@ -55,7 +61,7 @@ public class SharedEventTests
             Assert.Equal(ErrorCode.Ok, owner.Call(RequestFrames.Create(1, PathOf(i), flags: 1)).Error);
         TestClient[] watchers = [.. Enumerable.Range(0, Watchers).Select(_ => Watcher(mode))];
         if (mode == Persistent)
-            Watcher(Recursive);   // so that the deletions are encoded, too
+            Watcher(Recursive);   // makes the server encode deletion events between the child events
         owner.Call(RequestFrames.Close(1));
         return watchers;
 

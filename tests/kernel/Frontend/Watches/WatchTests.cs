@@ -304,7 +304,9 @@ public class WatchTests
         Assert.Equal(6, _world.Front.Watches.Count);
     }
 
-    /// <summary>Compares events with a simple model of plain sets.</summary>
+    /// <summary>
+    /// Checks the events of random watches and writes against a reference model that keeps one set of paths per watch type.
+    /// </summary>
     [Fact]
     public void Events_follow_the_rules_for_any_watches() => Gen.Select(
         Gen.Int[0, 11], Gen.Int[0, Nodes.Length - 1]).Array[1, 80].Sample(steps =>

@@ -3,8 +3,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A write is audited only by the member that received it. When a member is absent, the leader logs how many writes that member's audit log
-/// should contain.
+/// Tests that when a member is lost, the leader logs how many writes that member's audit log should contain. Only the member that received
+/// a write audits it, so operators need this count to detect missing audit records.
 /// </summary>
 public class AbsentAuditorTests
 {

@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>What members tell operators about each other, in reports and in metrics.</summary>
+/// <summary>Tests that the cluster status report and the metrics reflect the actual health of the members.</summary>
 public class EnsembleReportTests
 {
     private static readonly TimeSpan SyncTimeout = 10 * new Settings().ElectionTimeout;

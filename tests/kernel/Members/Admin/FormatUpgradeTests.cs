@@ -6,7 +6,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// Committing a format upgrade. Three voters and an observer were bootstrapped with the old release and now run the new one.
+/// Tests the operator request that commits a cluster to a new format version. Each test starts with three voters and an observer that were
+/// bootstrapped with the old release and now run the new one.
 /// </summary>
 public class FormatUpgradeTests
 {
@@ -133,7 +134,7 @@ public class FormatUpgradeTests
         Commit(1);
         _world.Client("client").Create("/a", "x");
         _world.Run(_world.Settings.HeartbeatInterval);
-        // A write and a flush for each slot.
+        // Persisting the version takes four disk requests: a write and a flush for each of the superblock's two copies.
         for (var i = 0; i < 4; i++)
         {
             Assert.Equal(Old, member.Server.ReportEnsemble().Format);
@@ -242,7 +243,7 @@ public class FormatUpgradeTests
         _world.Settle();
     }
 
-    /// <summary>Starts all members with the new release after a power failure.</summary>
+    /// <summary>Cuts the power of all members, restarts them with the new release, and elects the given leader.</summary>
     private void RestartAll(int leader = 1)
     {
         for (var id = 1; id <= Observer; id++)

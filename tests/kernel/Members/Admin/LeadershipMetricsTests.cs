@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>What members report about their leader.</summary>
+/// <summary>Tests the metrics for elections, leader uptime and server mode (leader or standalone).</summary>
 public class LeadershipMetricsTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>What an operator may do through the control socket in any member's data directory.</summary>
+/// <summary>Tests the privileges of an operator who connects through the control socket in a member's data directory.</summary>
 public class LocalOperatorTests
 {
     private static readonly Settings s_closed = new() { RequiredSchemes = ["x509"] };

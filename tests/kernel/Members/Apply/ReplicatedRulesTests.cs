@@ -5,8 +5,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// The settings that affect an entry are recorded when it is appended, so members with different zoo.cfg files have the same state
-/// (kernel/docs/design.md#settings-in-the-log).
+/// Tests that members with different zoo.cfg files still reach the same state. They do because any setting that affects the outcome of an
+/// entry is recorded in the log (kernel/docs/design.md#settings-in-the-log).
 /// </summary>
 public class ReplicatedRulesTests
 {
@@ -59,7 +59,8 @@ public class ReplicatedRulesTests
         for (var i = 0; i < 20; i++)
             client.Create($"/n{i}");
         client.SendAll();
-        Assert.Equal(8, client.Take().Count(received => received == "create QuotaExceeded"));   // 4 of the 16 are system znodes
+        // The 4 system znodes count toward the limit of 16, so only 12 of the 20 creates succeed.
+        Assert.Equal(8, client.Take().Count(received => received == "create QuotaExceeded"));
 
         var digest = world.Server.Machine.Digest;
         world.Limits = new() { Znodes = 100, LogRingBytes = 8 << 20 };
@@ -111,7 +112,7 @@ public class ReplicatedRulesTests
         writer.Int(flags);
     }
 
-    /// <summary>Creates a server that has read its disk and written nothing yet.</summary>
+    /// <summary>Starts a server on the given disk, and returns when it has finished recovery but not yet written anything.</summary>
     private static SoloWorld Recovered(Storage.CrashingDisk disk, Settings settings, Limits limits)
     {
         var world = new SoloWorld(settings, limits with { LogRingBytes = 8 << 20 }, seed: 99, disk) { SlowDisk = true };

@@ -5,7 +5,10 @@ using static Quorate.Tests.Kits.Zones;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>A slow disk delays only operations that need the log. Member 3 leads, and sessions have a timeout of 30 s.</summary>
+/// <summary>
+/// Tests that a slow disk delays only the operations that have to wait for the log. Member 3 is the leader, and the session timeout is 30
+/// s.
+/// </summary>
 public class SlowDiskTests
 {
     private readonly Zones _zones = new([0, 0, 0]);

@@ -6,7 +6,8 @@ using static Quorate.Tests.Kits.Zones;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// Member 3 leads and has the highest priority. It cannot apply entries, because they wait for a snapshot whose writes hang.
+/// Tests what happens when the leader cannot apply entries, because applying has to wait for a snapshot whose disk writes hang. Member 3 is
+/// the leader and has the highest election priority.
 /// </summary>
 public class StalledLeaderTests
 {
@@ -43,7 +44,7 @@ public class StalledLeaderTests
         _zones.Until(() => _zones.Leader is 1 or 2);
         World[_zones.Leader].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [3]);
         _zones.Run(2 * Second);
-        World[3].Ahead += 5 * Second;   // its election timeout passes first
+        World[3].Ahead += 5 * Second;   // make member 3's election timeout fire first
         World.End(_zones.Leader, keeps: null);
         _zones.Run(10 * Second);
         Assert.DoesNotContain(3, _zones.Leaders);
@@ -94,7 +95,9 @@ public class StalledLeaderTests
         var leader = World[3];
         leader.HungFiles = [DiskFileKind.Snapshot];
         leader.Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, []);
-        World.Client("owner").CloseSession();   // the snapshot must now write all ephemerals before the next entry is applied
+        // Closing the session deletes its ephemerals, so the snapshot in progress must write them all out before the next entry can be
+        // applied.
+        World.Client("owner").CloseSession();
         World.Client("writer").Set("/a", "y");
         _zones.Run(0.8 * Second);
         var applied = leader.Server.Raft.Applied;
@@ -120,7 +123,8 @@ public class StalledLeaderTests
     }
 
     /// <summary>
-    /// Hangs I/O on the given kinds of files (by default all in dataDir), and blocks the members' next entries on a snapshot.
+    /// Stops the given members from applying entries. Hangs their I/O on the given kinds of files (by default snapshots and the
+    /// superblock), starts a snapshot, and sends writes that have to wait for that snapshot.
     /// </summary>
     private void Stall(int[] members, params DiskFileKind[] files)
     {

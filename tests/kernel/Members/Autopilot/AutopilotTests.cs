@@ -4,7 +4,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Tests each precondition of the autopilot, with the production timeouts. Member 1 leads at first.</summary>
+/// <summary>
+/// Tests the conditions under which the autopilot readmits a member that lost its disk, or changes the membership to match the members
+/// file. The tests use production timeouts, and member 1 is the initial leader.
+/// </summary>
 public sealed class AutopilotTests
 {
     private readonly List<string> _output = [];
@@ -129,7 +132,8 @@ public sealed class AutopilotTests
         Want([1, 2], at: [2]);
         Assert.Contains(joiner.Contacts, static server => server.PeerAddress == "member-1:2888");
 
-        // The cluster's member list shares no address with the joiner's initial server line, so it counts as foreign.
+        // The member list that the joining server now receives has no address in common with its initial configuration, so it treats the
+        // list as another cluster's. It must still keep member 1 as a contact.
         _world.Link(2);
         AssertMembers("1");
         Assert.True(joiner.MemberList!.IsForeign);

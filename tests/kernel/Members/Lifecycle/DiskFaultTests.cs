@@ -6,7 +6,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A complete server with a disk that fails, is full, returns corrupt data or loses power (kernel/docs/design/storage.md#fault-model).
+/// Tests that a standalone server never silently loses an acknowledged write when its disk fails, fills up, returns corrupt data or loses
+/// power (kernel/docs/design/storage.md#fault-model).
 /// </summary>
 public class DiskFaultTests
 {
@@ -14,7 +15,8 @@ public class DiskFaultTests
     private static readonly Limits Few = new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 };
 
     /// <summary>
-    /// Runs a workload with several segments, marks, snapshots and deletions of old files. Adds the acknowledged writes to the list.
+    /// Runs a workload that makes the server write several journal segments, tail marks and snapshots, and delete old files. Adds the
+    /// replies that the client receives to <paramref name="answered"/>.
     /// </summary>
     private static WorldClient Work(SoloWorld world, List<string> answered)
     {
@@ -80,7 +82,8 @@ public class DiskFaultTests
             var client = Work(world, answered);
             world.Wait(0.1);
 
-            // A failed write of a snapshot affects only the snapshot. All other errors stop the server, with a reason and a remedy.
+            // If writing a snapshot fails, the server abandons that snapshot and keeps serving. Any other disk error stops the server with
+            // an error message.
             var ofSnapshot = failed.Kind != EffectKind.DiskRead && failed.Place.File.Kind == DiskFileKind.Snapshot;
             Assert.Equal(ofSnapshot ? ServerState.Serving : ServerState.Failed, world.Server.State);
             Assert.Equal(ofSnapshot, world.Server.Failure is null);
@@ -109,7 +112,8 @@ public class DiskFaultTests
     [Fact]
     public void A_server_that_fails_while_entries_wait_for_reads_ends_its_batch()
     {
-        // A batch commits writes with a read between them and contains the failure of another request. Nothing may wait for that read.
+        // A single batch both commits two writes with a read between them and reports a disk error. The failed server will never answer the
+        // read, so it must not keep waiting for that read in order to apply the second write.
         var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a", "0").SendAll().Take();
@@ -118,7 +122,8 @@ public class DiskFaultTests
         client.Set("/a", "1").SendAll();
         world.Finish();
         world.Disk.OutcomeOf = effect => effect.Place.File.Kind == DiskFileKind.TailMark ? DiskOutcome.Failed : DiskOutcome.Done;
-        world.Wait(0.011);                                         // the write of the mark is pending, and will fail
+        // long enough for the idle server to start writing the tail mark, which will fail
+        world.Wait(0.011);
         client.Set("/a", "2").Get("/a").Set("/a", "3").SendAll();
         world.Disk.PostponeOldest(2);
         world.Finish();
@@ -136,7 +141,7 @@ public class DiskFaultTests
             var world = new SoloWorld(Small, Few);
             var requests = 0;
             var answered = new List<string>();
-            // From here on no request completes, as if the disk hung until the power fails.
+            // After the chosen number of requests, the disk hangs until the power fails.
             world.Disk.OutcomeOf = _ =>
             {
                 world.SlowDisk = ++requests >= performed;
@@ -168,9 +173,10 @@ public class DiskFaultTests
             world.Disk.Flip(DiskFileKind.Superblock, 0, slot * SuperblockImage.SlotBytes / Storage.CrashingDisk.SectorBytes);
             world.KillAndRestart();
             Assert.Equal(ServerState.Serving, world.Server.State);
-            Assert.Equal((uint)starts + 1, world.Server.Machine.Zxid.Epoch.Value);   // it never votes twice in a term
+            // The epoch advanced, so the server did not forget its term and vote in it a second time.
+            Assert.Equal((uint)starts + 1, world.Server.Machine.Zxid.Epoch.Value);
 
-            // The other slot was repaired at the same time.
+            // That restart also repaired the corrupt copy, so the server now survives corruption of the other copy.
             world.Disk.Flip(DiskFileKind.Superblock, 0, (1 - slot) * SuperblockImage.SlotBytes / Storage.CrashingDisk.SectorBytes);
             world.KillAndRestart();
             Assert.Equal((uint)starts + 2, world.Server.Machine.Zxid.Epoch.Value);
@@ -218,7 +224,7 @@ public class DiskFaultTests
                 for (var i = 0; i < 5; i++)
                     client.Create($"/r{round}-{i}", new string('x', (int)random.Below(2000)));
                 client.SendAll();
-                world.Finish((int)random.Below(2));      // written at most, but never flushed
+                world.Finish((int)random.Below(2));      // the journal write may complete, but its flush never does
                 world.SlowDisk = false;
                 world.CrashAndRestart(() => random.Below(2) == 0);
                 Assert.Equal(ServerState.Serving, world.Server.State);

@@ -6,7 +6,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// The client connections of a member without a leader stay open as long as an election may take. Then the member closes them.
+/// Tests that a member without a leader keeps its client connections open long enough for an election to finish, and closes them if there
+/// is still no leader by then.
 /// </summary>
 public class LeaderlessTests
 {
@@ -22,7 +23,7 @@ public class LeaderlessTests
         var (reading, writing) = (trio.Connect(isolated), trio.Connect(isolated));
         reading.Await(reading.BeginCreate("/x", "1"));
         trio.Ensemble.Partition(isolated.Id.Value);
-        trio.Until(() => isolated.State is ServerState.Looking);   // the leader first has to notice that its majority is missing
+        trio.Until(() => isolated.State is ServerState.Looking);   // an isolated leader takes a while to notice that it has lost its quorum
 
         var write = writing.BeginSet("/x", "2");
         var arriving = trio.Connect(isolated);
@@ -40,7 +41,7 @@ public class LeaderlessTests
         Assert.True(late.IsClosed);
         Assert.Contains("not currently serving", Word(operators, "srvr"), StringComparison.Ordinal);
 
-        writing.Reconnect(trio.Leader);                          // a healthy member takes over the session
+        writing.Reconnect(trio.Leader);                          // the client can resume its session on a healthy member
         Assert.Equal(0, writing.Await(writing.BeginSet("/x", "3")).Error);
 
         trio.Ensemble.Heal();
@@ -50,7 +51,8 @@ public class LeaderlessTests
     }
 
     /// <summary>
-    /// The leaderless timeout grows with the election timeout, so that one failed slow election does not close connections.
+    /// Late heartbeats make a member increase its election timeout. The time for which it keeps connections open without a leader must grow
+    /// too, or a single failed election would disconnect its clients.
     /// </summary>
     [Fact]
     public void Late_heartbeats_raise_the_leaderless_timeout_to_five_seconds()
@@ -82,7 +84,8 @@ public class LeaderlessTests
         var followers = trio.Members.Where(member => member != leader).ToList();
         var clients = followers.ConvertAll(member => trio.Connect(member));
         clients[0].Await(clients[0].BeginCreate("/x"));
-        trio.Ensemble.Partition(leader.Id.Value);                // without notifications, so that the others have to time out
+        // the followers get no disconnect event, so they must wait for the election timeout
+        trio.Ensemble.Partition(leader.Id.Value);
         clients.AddRange(followers.ConvertAll(member => trio.Connect(member)));
         trio.Until(() => followers.Exists(static member => member.Leads));
         Assert.All(clients, client => Assert.Equal(0, client.Await(client.BeginSet("/x", "1")).Error));

@@ -4,7 +4,10 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>A member whose disk was rolled back to an older copy, in cases where no other member rejects it as outdated.</summary>
+/// <summary>
+/// Tests that a member whose disk was rolled back to an older copy still serves clients correctly in the cases where its peers do not
+/// reject the disk as outdated.
+/// </summary>
 public sealed class OlderCopyTests
 {
     private readonly List<string> _notes = [], _replies = [];
@@ -43,7 +46,10 @@ public sealed class OlderCopyTests
         AssertServes(world);
     }
 
-    /// <summary>With <c>FlushBeforeReply</c> off, the leader accepts the older copy, and the member serves while it catches up.</summary>
+    /// <summary>
+    /// With <c>FlushBeforeReply</c> off, the leader tolerates a member that has lost entries, so the rolled-back member accepts clients
+    /// while it is still catching up on the sessions that it opened before.
+    /// </summary>
     [Fact]
     public void A_rolled_back_member_never_hands_out_a_session_opened_before_the_rollback()
     {
@@ -66,7 +72,10 @@ public sealed class OlderCopyTests
         return world;
     }
 
-    /// <summary>Copies member 3's disk, then restarts the member repeatedly and opens a session each time. Returns the copy.</summary>
+    /// <summary>
+    /// Copies member 3's disk, then restarts the member the given number of times and opens a session each time. Returns the copy, which
+    /// has no record of those restarts or sessions.
+    /// </summary>
     private static CrashingDisk ForgetStarts(ServerWorld world, int starts)
     {
         world.End(3, keeps: null);

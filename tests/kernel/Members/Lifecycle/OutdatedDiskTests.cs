@@ -5,7 +5,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Members whose disk is reset to an older copy.</summary>
+/// <summary>
+/// Tests that the cluster detects and rejects a member whose disk was rolled back to an older copy, because that member has lost writes
+/// that it acknowledged.
+/// </summary>
 public class OutdatedDiskTests
 {
     private static void Write(MemoryTrio trio, MemoryMember through, string prefix)
@@ -13,7 +16,7 @@ public class OutdatedDiskTests
         var client = trio.Connect(through);
         for (var i = 0; i < 20; i++)
             Assert.Equal(0, client.Await(client.BeginCreate($"/{prefix}-{i}")).Error);
-        trio.Advance(TimeSpan.FromMilliseconds(200));   // a heartbeat announces the committed entries
+        trio.Advance(TimeSpan.FromMilliseconds(200));   // let a heartbeat tell the followers that the writes are committed
     }
 
     private static void IsRefused(MemoryTrio trio, MemoryMember member)
@@ -75,7 +78,8 @@ public class OutdatedDiskTests
         knows.Kill();
         behind.Restart();
         trio.Advance(TimeSpan.FromSeconds(10));
-        Assert.Null(trio.Ensemble.Leader);               // the other two lack the writes
+        // only the killed leader has the acknowledged writes, so no other member may be elected
+        Assert.Null(trio.Ensemble.Leader);
         knows.Restart();
         trio.Until(() => trio.Ensemble.Leader is not null);
         var client = trio.Connect(trio.Leader);
@@ -105,7 +109,8 @@ public class OutdatedDiskTests
         outdated.Kill();
         trio.Advance(TimeSpan.FromMilliseconds(200));
         first.Ask(OperatorRequest.TransferLeadership);
-        trio.Until(() => third.Leads);                   // the new leader has no acknowledgement from the outdated member
+        // The new leader has never had an acknowledgement from the killed member, so it cannot detect the rollback by itself.
+        trio.Until(() => third.Leads);
         outdated.RestartOn(copy);
         IsRefused(trio, outdated);
     }

@@ -3,12 +3,15 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>A member without a leader serves reads to clients that accept a read-only server.</summary>
+/// <summary>Tests read-only mode, in which a member without a leader serves reads to clients that accept a read-only server.</summary>
 public class ReadOnlyTests
 {
     private static readonly Settings Offered = new() { ReadOnlyMode = true, FourLetterWordsAllowed = ["*"] };
 
-    /// <summary>Creates an ensemble with a znode, and a member that is isolated and has noticed it.</summary>
+    /// <summary>
+    /// Starts a cluster, creates the znode /before, and partitions off one follower, <paramref name="alone"/>, for long enough that it
+    /// notices that it has no leader.
+    /// </summary>
     private static MemoryTrio CutOff(Settings settings, out Quorate.Hosts.Memory.MemoryMember alone)
     {
         var trio = new MemoryTrio(settings: settings);
@@ -61,7 +64,7 @@ public class ReadOnlyTests
         trio.Ensemble.Partition(alone.Id.Value);
         trio.Until(() => alone.State == ServerState.Looking);
         var client = new MemoryClient(trio, alone, 10_000, acceptsReadOnly: true);
-        var asked = client.BeginGet("/");     // sent directly after the ConnectRequest
+        var asked = client.BeginGet("/");     // pipelined after the ConnectRequest, which has not been answered yet
         Assert.False(client.IsConnected);
         Assert.Equal(0, client.Await(asked).Error);
         Assert.True(client.IsReadOnly);
@@ -76,7 +79,9 @@ public class ReadOnlyTests
         var stranger = client.Session;
         client.Reconnect(alone, acceptsReadOnly: true);
         trio.Advance(TimeSpan.FromSeconds(1));
-        Assert.True(client.IsClosed);         // this member does not know the session, so it cannot report it as expired
+        // The session was created after the partition, so the isolated member does not know it. The member closes the connection rather
+        // than wrongly report the session as expired.
+        Assert.True(client.IsClosed);
 
         trio.Ensemble.Heal();
         trio.Until(trio.Agree);

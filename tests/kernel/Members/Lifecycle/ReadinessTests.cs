@@ -3,7 +3,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>When member 2 first becomes ready after a restart. Member 1 is the leader, 3 is a voter, and 4 is an observer.</summary>
+/// <summary>
+/// Tests the conditions under which a restarted member (member 2) first reports that it is ready. Member 1 is the leader, 3 is another
+/// voter, and 4 is an observer.
+/// </summary>
 public sealed class ReadinessTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>What a single server finds when it starts again.</summary>
+/// <summary>Tests the disk usage and recovered state of a standalone server across restarts.</summary>
 public sealed class RestartTests
 {
     [Theory]
@@ -28,7 +28,10 @@ public sealed class RestartTests
         Assert.Equal(1 << 20, world.Server.ReportEnsemble().Members.Single().State!.DiskBytes);
     }
 
-    /// <summary>A voter under repair does not elect itself, and its log may have lost the entries that added other voters.</summary>
+    /// <summary>
+    /// A sole voter can normally treat its whole log as committed. One that is recovering from log corruption cannot: it does not elect
+    /// itself, and the entries that it lost may have added other voters.
+    /// </summary>
     [Fact]
     public void A_sole_voter_under_repair_does_not_treat_its_log_as_committed()
     {

@@ -3,7 +3,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Servers with empty disks that cannot form a cluster (kernel/docs/design/membership.md#starting-an-ensemble).</summary>
+/// <summary>
+/// Tests the cases in which a server with an empty disk must not bootstrap or join a cluster on its own
+/// (kernel/docs/design/membership.md#starting-an-ensemble).
+/// </summary>
 public class EmptyServerTests
 {
     private readonly List<string> _log = [];

@@ -8,8 +8,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A cluster's disks are started with different server lines, because the cluster was moved or cloned. The original addresses are member-N,
-/// and the new ones clone-N.
+/// Tests a cluster that was moved or cloned, so that the member addresses stored on its disks differ from the server lines in its
+/// configuration. The original host names are member-N, and the new ones are clone-N.
 /// </summary>
 public sealed class ForeignListTests
 {
@@ -19,7 +19,10 @@ public sealed class ForeignListTests
 
     public static MatrixTheoryData<int, bool, bool> Clusters => new([0, 1], [false, true], [false, true]);
 
-    /// <summary>The observer is not cloned. The third clone starts late, and still announces the original member list.</summary>
+    /// <summary>
+    /// Only the voters are cloned, not the observer. The third clone starts late, so it still advertises the original cluster's addresses
+    /// to its peers.
+    /// </summary>
     [Theory, MemberData(nameof(Clusters))]
     public void Clones_never_contact_the_originals(int observers, bool isReconfigured, bool hasWildcard)
     {
@@ -65,7 +68,10 @@ public sealed class ForeignListTests
         Assert.All(world.All, static member => Assert.Equal(["member-2", "member-3", "member-1"], ListedHosts(member)));
     }
 
-    /// <summary>The oldest member list in the log matches the server lines again, but the newer list must still count as foreign.</summary>
+    /// <summary>
+    /// After the move back, the oldest member list in the log matches the configuration again. That must not make the members trust the
+    /// newer list, which holds the addresses that they have just left.
+    /// </summary>
     [Fact]
     public void A_cluster_moves_back_to_its_first_addresses()
     {
@@ -233,7 +239,9 @@ public sealed class ForeignListTests
         return world;
     }
 
-    /// <summary>Gives all members the same lines, with these hosts in the order of the ids.</summary>
+    /// <summary>
+    /// Configures every member with the same server lines: the first given host for server 1, the second for server 2, and so on.
+    /// </summary>
     private static void SetLines(ServerWorld world, params string[] hosts)
     {
         EnsembleMember[] lines = [.. hosts.Select(static (host, i) => new EnsembleMember(new((byte)(i + 1)), $"{host}:2888"))];

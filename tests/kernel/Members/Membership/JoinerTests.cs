@@ -5,7 +5,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// When a server that is not yet a member serves clients. ZooKeeper's tools wait until a server serves before they add it.
+/// Tests whether a joiner (a server that receives the log but is not yet a member) serves clients. This matters because ZooKeeper's tools
+/// wait for a new server to serve before they add it to the cluster.
 /// </summary>
 public sealed class JoinerTests : IDisposable
 {
@@ -121,10 +122,12 @@ public sealed class JoinerTests : IDisposable
         var world = WorldWithJoiner(voters: 3, output);
         world.Connect("first", 4);
 
-        // The first process keeps running, while the members are linked with the second.
+        // Connect the cluster to a second server that also has the id 4. The first one keeps running, but is cut off.
         var first = world[4];
         var second = new ServerMember(world, first.Settings);
-        second.Start();   // start once more, because a first start's seed would generate the same disk id again
+        // The disk id is derived from a seed that depends on the start count. Use up one start, so that the second server does not get the
+        // same disk id as the first.
+        second.Start();
         second.End(keeps: null);
         second.Disk = new();
         world.Replace(second);

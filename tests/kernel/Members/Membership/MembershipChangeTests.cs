@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Servers that join, leave, change their role, or return with an empty disk, while the ensemble serves clients.</summary>
+/// <summary>Tests membership changes in a running cluster: servers join, leave, change roles, or come back with a wiped disk.</summary>
 public class MembershipChangeTests
 {
     private static void Change(MemoryTrio trio, MemoryMember through, string? joining = null, string? leaving = null)
@@ -14,7 +14,9 @@ public class MembershipChangeTests
         Assert.Equal(ErrorCode.Ok, (ErrorCode)reply.Error);
     }
 
-    /// <summary>Sends a reconfig to the leader, member 1, that moves member 3 away from the address in its server line.</summary>
+    /// <summary>
+    /// Has the leader (member 1) run a reconfig that gives member 3 a different address from the one in the configuration files.
+    /// </summary>
     private static void MoveThird(ServerWorld world)
     {
         world.Connect("operator", 1, isOperator: true);
@@ -52,7 +54,7 @@ public class MembershipChangeTests
         Assert.True(Has(trio, fourth, "/entry-19"));
         Assert.Equal("1 2 3 4", fourth.Server.Membership.ToString());
 
-        trio.Follower.Kill();                                     // the remaining three are a majority only with the fourth member
+        trio.Follower.Kill();                                     // a quorum is now three of four, so the next write needs the new member
         var client = trio.Connect(trio.Leader);
         Assert.Equal(0, client.Await(client.BeginCreate("/with-three")).Error);
     }
@@ -108,7 +110,7 @@ public class MembershipChangeTests
         fourth.Wipe();
         fourth.Restart();
         trio.Advance(TimeSpan.FromSeconds(10));
-        Assert.Null(trio.Ensemble.Leader);                        // another server with its id does not count
+        Assert.Null(trio.Ensemble.Leader);                        // with a wiped disk, server 4 no longer counts toward the quorum
     }
 
     [Fact]
@@ -143,7 +145,7 @@ public class MembershipChangeTests
         var removed = Filled(trio);
         var its = trio.Connect(removed);
         trio.Until(() => its.IsConnected);
-        Change(trio, removed, leaving: $"{removed.Id}");          // the reply arrives although this member leaves
+        Change(trio, removed, leaving: $"{removed.Id}");          // the leader still replies to the reconfig that removes it
         trio.Until(() => trio.Ensemble.Leader is { } leader && leader != removed);
         Assert.True(its.IsClosed);
         Assert.Equal(ServerState.Looking, removed.State);
@@ -165,7 +167,8 @@ public class MembershipChangeTests
         client.Await(asked);
         foreach (var member in leaving)
             member.Kill();
-        trio.Follower.Kill();                                     // two of three are left
+        // two members still run: a majority of the new three, but not of the old five
+        trio.Follower.Kill();
         Assert.Equal(0, client.Await(client.BeginCreate("/after")).Error);
     }
 
@@ -180,7 +183,8 @@ public class MembershipChangeTests
         world.Isolate(1);
         world.Run(4 * world.Settings.ElectionTimeout);
         Assert.True(world[1].Server.Membership.IsJoint);
-        world.End(1, keeps: null);                                // otherwise it would forward the reconfig to the new leader
+        // Kill the old leader, or it would resend the pending reconfig to the new leader once the partition heals.
+        world.End(1, keeps: null);
         world.Heal();
         world.Restart(1);
         world.Run(4 * world.Settings.ElectionTimeout);
@@ -196,7 +200,8 @@ public class MembershipChangeTests
         client.Await(client.BeginSync());
         trio.OtherFollower.HangDisk();
         origin.HangDisk();
-        var asked = client.BeginReconfig(leaving: $"{old.Id}");   // in all logs, but only on one disk
+        // The reconfig entry reaches every member, but only the leader can flush it, so it does not commit.
+        var asked = client.BeginReconfig(leaving: $"{old.Id}");
         trio.Advance(TimeSpan.FromMilliseconds(50));
         Assert.Null(client.Find(asked));
         old.Kill();
@@ -243,7 +248,7 @@ public class MembershipChangeTests
         wiped.Restart();
         trio.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal(ServerState.Looking, wiped.State);
-        second.Kill();                                            // now only one of three has its original identity
+        second.Kill();                                            // the wiped member cannot vote, so only one of the three voters is left
         trio.Advance(TimeSpan.FromSeconds(10));
         Assert.Null(trio.Ensemble.Leader);
         second.Restart();
@@ -279,7 +284,7 @@ public class MembershipChangeTests
         Assert.Equal(0, its.Await(asked).Error);
         trio.Until(trio.Agree);
         Assert.Equal(leader, trio.Leader);
-        other.Kill();                                             // now the new disk is needed
+        other.Kill();                                             // the next write can commit only if the readmitted member counts
         Assert.Equal(0, writer.Await(writer.BeginCreate("/with-the-new-disk")).Error);
     }
 
@@ -290,7 +295,8 @@ public class MembershipChangeTests
         world.Elect(2);
         world.Connect("operator", 1, isOperator: true);
         Transfer(from: 2, to: 1);
-        world.End(3, keeps: static () => false);                  // no link is closed when the power fails
+        // after a power failure, the peers' connections to member 3 appear to stay open
+        world.End(3, keeps: static () => false);
         world[1].Step(InputKind.PeerDisconnected, 3, default);
         world.Client("operator").Reconfig("server.3=", null);
         world.Run(world.Settings.HeartbeatInterval);
@@ -313,7 +319,8 @@ public class MembershipChangeTests
         var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
         var client = trio.Operator(leader);
         client.Await(client.BeginSync());
-        other.Kill();                                             // the leader and the third member go on
+        // the next write reaches only the leader and the member that will be wiped
+        other.Kill();
         client.Await(client.BeginCreate("/only-two-have-it"));
         wiped.Kill();
         wiped.Wipe();
@@ -323,7 +330,8 @@ public class MembershipChangeTests
         leader.Kill();
         other.Restart();
         trio.Advance(TimeSpan.FromSeconds(10));
-        Assert.Null(trio.Ensemble.Leader);                        // one running member lost the write, and the other never had it
+        // Electing a leader would lose the write: one running member was wiped, and the other never received it.
+        Assert.Null(trio.Ensemble.Leader);
         leader.Restart();
         trio.Until(() => trio.Ensemble.Leader is not null);
         Assert.True(Has(trio, trio.Leader, "/only-two-have-it"));
@@ -349,7 +357,7 @@ public class MembershipChangeTests
             member.Kill();
         wiped.Wipe();
         wiped.Restart();
-        var late = trio.Ensemble.Join();                          // also has an empty data directory
+        var late = trio.Ensemble.Join();                          // a second server with an empty data directory
         trio.Advance(TimeSpan.FromSeconds(30));
         Assert.Null(trio.Ensemble.Leader);
         foreach (var member in trio.Members)

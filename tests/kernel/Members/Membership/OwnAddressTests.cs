@@ -5,7 +5,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Members whose configuration does not contain their own address learn it from the others.</summary>
+/// <summary>Tests that a member whose configuration does not contain its own address learns that address from its peers.</summary>
 public sealed class OwnAddressTests
 {
     private readonly List<string> _notes = [];

@@ -2,7 +2,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Reconfigs right after member 3 has lost power. Its links stay up, so the leader has not noticed the failure.</summary>
+/// <summary>
+/// Tests reconfigs issued right after member 3 has lost power. Its connections appear to stay open, so the leader has not yet noticed the
+/// failure.
+/// </summary>
 public class ReconfigRoundTests
 {
     private readonly List<string> _notes = [], _replies = [];
@@ -52,7 +55,7 @@ public class ReconfigRoundTests
         Assert.Equal(before, _world[1].Server.Membership);
     }
 
-    /// <summary>Checks the reply to a reconfig, and that the ensemble still accepts writes.</summary>
+    /// <summary>Sends a reconfig, and asserts that it returns the expected error code and that the cluster still accepts writes.</summary>
     private void Reconfig(string? joining, string? leaving, ErrorCode expected)
     {
         _world.Client("operator").Reconfig(joining, leaving);

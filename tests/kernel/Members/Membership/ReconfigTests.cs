@@ -3,7 +3,9 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>All possible replies to a reconfig (kernel/docs/semantics.md#reconfig), and /zookeeper/config.</summary>
+/// <summary>
+/// Tests every result that a reconfig request can return, and the contents of /zookeeper/config (kernel/docs/semantics.md#reconfig).
+/// </summary>
 public class ReconfigTests
 {
     private static ErrorCode Answer(
@@ -31,12 +33,12 @@ public class ReconfigTests
     }
 
     [Theory]
-    [InlineData(null, "2,3", null)]                                          // one voter would be left
-    [InlineData("server.2=member-2:2888:3888:observer;2181", "3", null)]     // likewise
+    [InlineData(null, "2,3", null)]                                          // only one voter would be left
+    [InlineData("server.2=member-2:2888:3888:observer;2181", "3", null)]     // only one voter would be left
     [InlineData("server.4=member-4:2888;2181", null, null)]                  // no election port
     [InlineData("server.4=member-4:2888:3888;", null, null)]                 // an empty client port
     [InlineData("server.4=member-4:2888:3888:king;2181", null, null)]        // an unknown role
-    [InlineData("server.4=member-1:2888:3888;2181", null, null)]             // the address of member 1
+    [InlineData("server.4=member-1:2888:3888;2181", null, null)]             // member 1 already has this address
     [InlineData("server.300=member-4:2888:3888;2181", null, null)]           // the id is out of range
     [InlineData("member-4", null, null)]                                     // not a server line
     [InlineData(null, null, "server.1=member-1:2888:3888;2181")]             // only one voter

@@ -3,7 +3,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// Member 3 is removed, wiped and added again. The leader still has a link to its old process, and receives delayed frames from it.
+/// Tests that the leader records the correct disk id when member 3 is removed, wiped and added again, even though the leader still has a
+/// connection to the old process and receives delayed frames from it.
 /// </summary>
 public class WipedJoinerTests
 {
@@ -21,7 +22,8 @@ public class WipedJoinerTests
     [InlineData("participant", 0)]
     [InlineData("participant", 1)]
     [InlineData("observer", 1)]
-    [InlineData("observer", 10)]   // added without a disk id, which a local operator may do only for an observer
+    // After this long, the server is added before its disk id is known. A local operator may do that only for an observer.
+    [InlineData("observer", 10)]
     public void The_new_disk_becomes_the_member(string role, int electionTimeoutsOfLateFrames)
     {
         _world.Wait(_world.Settings.HeartbeatInterval);
@@ -41,7 +43,9 @@ public class WipedJoinerTests
         }
         _world.Restart(3);
 
-        _world.Run(3 * _world.Settings.ElectionTimeout);   // one hello supplies the disk id, and the next one finds it in the membership
+        // Allow time for two Hello exchanges: the first gives the leader the new disk id, and in the second the server learns that the
+        // membership contains that id.
+        _world.Run(3 * _world.Settings.ElectionTimeout);
         AssertMemberServes();
     }
 

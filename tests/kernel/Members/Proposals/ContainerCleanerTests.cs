@@ -173,7 +173,7 @@ public class ContainerCleanerTests
         return cleaner;
     }
 
-    /// <summary>Waits a minute and returns the candidates, without deleting them.</summary>
+    /// <summary>Advances the clock by one check interval, and returns the paths that the cleaner would delete. Deletes nothing.</summary>
     private List<string> Round(ContainerCleaner cleaner)
     {
         _time += Minute;

@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>An isolated leader appends entries, which the log of the next leader replaces.</summary>
+/// <summary>Tests recovery after an isolated leader has appended entries that the next leader then overwrites.</summary>
 public class CutLogTests
 {
     private readonly List<string> _answers = [];
@@ -19,7 +19,9 @@ public class CutLogTests
         world.Elect(1);
         for (var i = 0; i < 50; i++)
             world.Connect($"silent-{i}", 1);
-        world.Run(TimeSpan.FromSeconds(20));       // over half the 30 s timeout, so each ping now appends an entry
+        // After half of their 30 s timeout, the sessions are recorded as silent in the log. Each ping below must therefore append an entry
+        // that marks its session as active again.
+        world.Run(TimeSpan.FromSeconds(20));
         world.Isolate(1);
         for (var i = 0; i < 50; i++)
         {
@@ -27,7 +29,7 @@ public class CutLogTests
             world.Client($"silent-{i}").Close();
         }
         var end = world[1].Server.LogEnd;
-        world.Run(4 * world.Settings.ElectionTimeout);     // another member leads
+        world.Run(4 * world.Settings.ElectionTimeout);     // long enough for the other members to elect a new leader
         world.Heal();
         world.Run(2 * world.Settings.HeartbeatInterval);
         world.End(3, keeps: null);
@@ -56,12 +58,13 @@ public class CutLogTests
         Assert.Empty(_answers);
         if (!clientStays)
             world.Client("client").Close();
-        world.Run(4 * world.Settings.ElectionTimeout);     // another member leads
+        world.Run(4 * world.Settings.ElectionTimeout);     // long enough for the other members to elect a new leader
         world.Heal();
         world.Run(TimeSpan.FromSeconds(2));
         Assert.Equal(clientStays ? ["client <- reconfig 3 Ok"] : [], _answers.Select(static answer => answer.Split(" zxid")[0]));
         Assert.All(world.All, static member => Assert.Equal("1 2", member.Server.Membership.ToString()));
-        Assert.Equal(LargestProposal(world[1]), LargestProposal(world[2]));     // the resent command omits the first decision
+        // The proposals are equal in size only if the old leader resent the bare request, without the result that it had computed.
+        Assert.Equal(LargestProposal(world[1]), LargestProposal(world[2]));
     }
 
     [Fact]
@@ -70,7 +73,7 @@ public class CutLogTests
         var world = World();
         world.Elect(1);
         world.Connect("client", 1);
-        world.End(3, keeps: static () => true);    // its links stay open for a while
+        world.End(3, keeps: static () => true);    // a power failure, so its peers do not see its connections close
         world.Run(4 * world.Settings.ElectionTimeout);
         world.Client("client").Reconfig(joining: null, leaving: "3");
         world.Run(world.Settings.ElectionTimeout);

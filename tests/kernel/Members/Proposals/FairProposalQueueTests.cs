@@ -4,7 +4,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Forwarded proposals that wait for space in the leader's log.</summary>
+/// <summary>Tests the leader's queue of forwarded proposals that wait for log space, which serves the members round-robin.</summary>
 public sealed class FairProposalQueueTests
 {
     private static readonly ServerId Leader = new(1), Follower = new(2), Other = new(3);
@@ -43,7 +43,9 @@ public sealed class FairProposalQueueTests
 
     private bool Keep(ServerId from, byte ticket) => _turns.TryEnqueue(from, ticket, [ticket]);
 
-    /// <summary>Returns the tickets in their order; 0 stands for the leader's own clients.</summary>
+    /// <summary>
+    /// Drains the queue and returns the proposals' ticket numbers in order. A 0 marks a turn for the leader's own clients.
+    /// </summary>
     private List<int> Taken()
     {
         var tickets = new List<int>();

@@ -5,10 +5,16 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Proposals that are kept for resending to the next leader stay in order, and managing them never takes quadratic time.</summary>
+/// <summary>
+/// Tests the list of proposals that a member keeps for resending to the next leader. The list must stay in order, and maintaining it must
+/// never take quadratic time.
+/// </summary>
 public class ForwardedProposalsTests
 {
-    /// <summary>The maximum number of visits for each proposal. A binary search needs about twenty.</summary>
+    /// <summary>
+    /// The most list elements that may be examined per proposal. A binary search examines about twenty, whereas a linear scan would exceed
+    /// this bound.
+    /// </summary>
     private const int VisitsEach = 100;
 
     private readonly ForwardedProposals _forwarding = new(new());
@@ -17,7 +23,8 @@ public class ForwardedProposalsTests
     public void Truncated_proposals_return_to_their_place_between_the_others()
     {
         Keep(2, 5, 6);
-        foreach (var ticket in (ulong[])[3, 4, 8, 3, 5, 1])   // 3 was in the log twice, and 5 is kept already
+        // Includes duplicates: proposal 3 appears twice in the truncated log, and proposal 5 is already in the list.
+        foreach (var ticket in (ulong[])[3, 4, 8, 3, 5, 1])
             _forwarding.TakeBack(Proposal(ticket));
         _forwarding.Resend(Instant.Origin);
         Assert.Equal([1, 2, 3, 4, 5, 6, 8], Unsent());

@@ -4,7 +4,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Clients that keep the log full. All waiting clients take turns, and the leader's own entries do not wait for them.</summary>
+/// <summary>
+/// Tests fairness while clients keep the leader's in-memory log full. Waiting clients are served round-robin, and the leader's own entries,
+/// such as session expiries, go ahead of them.
+/// </summary>
 public class FullLogTests
 {
     private const int Ring = 16, Flood = 500;
@@ -46,7 +49,7 @@ public class FullLogTests
 
     [Theory]
     [InlineData(1, 2)]    // the clients of the leader keep the log full
-    [InlineData(2, 1)]    // the clients of a follower keep it full
+    [InlineData(2, 1)]    // the clients of a follower keep the log full
     [InlineData(2, 3)]
     [InlineData(2, 2)]
     public void Clients_of_every_member_are_served_while_those_of_one_keep_the_log_full(int busy, int calm)
@@ -59,7 +62,7 @@ public class FullLogTests
         for (var i = 0; i < Flood; i++)
             world.Client("busy").Set("/n", "");
         world.Settle();
-        var late = new ServerClient("late", world[calm], _answers.Add);    // with a new session
+        var late = new ServerClient("late", world[calm], _answers.Add);    // must first open a session, which also needs log space
         late.Create("/a", "");
         late.Create("/b", "");
         world.Settle();
@@ -77,7 +80,7 @@ public class FullLogTests
         world.Elect(1);
         world.Connect("operator", 1, isOperator: true);
         var (leader, raft) = (world[1], world[1].Server.Raft);
-        leader.IsDiskSlow = true;   // entries stay in memory until they are flushed
+        leader.IsDiskSlow = true;   // unflushed entries cannot be evicted from memory, so the log can be filled up
         world.Client("operator").Reconfig(null, "4");
         world.Settle(until: () => raft.Membership.IsJoint);
         while (raft.TryMakeRoomForNoOp(CommandCodec.HeaderLength))

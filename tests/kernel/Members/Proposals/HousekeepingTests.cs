@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Time-driven cleanup of containers and TTL znodes. Session expiry has its own tests.</summary>
+/// <summary>Tests that the leader deletes empty containers and expired TTL znodes. Session expiry is tested separately.</summary>
 public class HousekeepingTests
 {
     private const int SystemZnodes = 4;
@@ -72,8 +72,8 @@ public class HousekeepingTests
     }
 
     /// <summary>
-    /// No time passes, so no periodic cleanup starts. A client keeps the log full of multis, each of which leaves the empty containers of
-    /// 300 locks.
+    /// A client keeps the log full of multis, each of which takes and releases 300 locks and leaves their empty containers behind. The
+    /// clock never advances, so the server must delete them without waiting for the periodic cleanup.
     /// </summary>
     [Theory]
     [InlineData("/{0}", 12_000, 1 << 30)]
@@ -232,7 +232,10 @@ public class HousekeepingTests
         Assert.Equal(SystemZnodes + 2, world.Server.ZnodeCount);
     }
 
-    /// <summary>Creates the znodes of Curator's PersistentTtlNode, below another container. The data of both containers is set.</summary>
+    /// <summary>
+    /// Creates the znodes that Curator's PersistentTtlNode uses: a container, /pool/worker, with a TTL child. The parent /pool is a
+    /// container too, and both containers are given data.
+    /// </summary>
     private static WorldClient Announce(WorldClient client)
     {
         foreach (var path in (string[])["/pool", Worker])
@@ -246,7 +249,10 @@ public class HousekeepingTests
         w.Long(1000);
     });
 
-    /// <summary>Adds a multi that takes and releases locks. Each path is the key with a number in place of {0}.</summary>
+    /// <summary>
+    /// Queues a multi that takes and releases <paramref name="count"/> locks, leaving their empty containers behind. The path of each lock
+    /// is <paramref name="key"/> with {0} replaced by the lock's number.
+    /// </summary>
     private static WorldClient LockAndRelease(WorldClient client, string key, int first = 0, int count = 1)
     {
         var operations = new List<(OpCode, Action<JuteWriter>)>();

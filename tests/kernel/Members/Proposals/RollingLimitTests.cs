@@ -3,12 +3,11 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>
-/// jute.maxbuffer is changed on one member after the other, so for a while some members accept requests that others reject.
-/// </summary>
+/// <summary>Tests a rolling change of jute.maxbuffer, during which some members accept requests that are too large for others.</summary>
 public class RollingLimitTests
 {
-    private const int BigLength = 600_000;   // exceeds the log buffer, the frames and the snapshot chunks of a small member
+    // Larger than the log buffer, peer frames and snapshot chunks of a member that has the small limits.
+    private const int BigLength = 600_000;
 
     private static readonly Limits s_small = new()
     {
@@ -23,7 +22,7 @@ public class RollingLimitTests
 
     private readonly List<string> _output = [];
 
-    /// <summary>Creates a world in which member 1 leads and another member was restarted with larger limits.</summary>
+    /// <summary>Starts a cluster with the small limits, restarts the given member with the large limits, and elects member 1.</summary>
     private ServerWorld World(int enlarged)
     {
         var world = new ServerWorld(
@@ -56,7 +55,7 @@ public class RollingLimitTests
             ["create /before Ok", "create /big MarshallingError", "create /after Ok", "get /after Ok", "set /after MarshallingError"],
             AnswersTo("c").Select(line => string.Join(' ', line.Split(' ')[2..5])));
         Assert.Single(AnswersTo("d"), line => line.Contains("Ok", StringComparison.Ordinal));
-        // Both members log what to do, but not for each request.
+        // The leader and the follower each log the rejection only once, although two requests were rejected.
         Assert.Single(_output, line => line.StartsWith("1 logs: Rejected a request of", StringComparison.Ordinal));
         Assert.Single(_output, line => line.StartsWith("2 logs: The leader rejected a request", StringComparison.Ordinal));
     }
@@ -70,7 +69,7 @@ public class RollingLimitTests
         world.Run(4 * world.Settings.HeartbeatInterval);
         Assert.Contains("create /big Ok", string.Join('\n', AnswersTo("c")), StringComparison.Ordinal);
 
-        // Now a member with the small limits leads, and sends a snapshot to the other such member.
+        // Now make member 2 the leader and have it send the large znode to member 3 in a snapshot. Both have the small limits.
         world.End(3, keeps: null);
         for (var i = 0; i < 400; i++)
         {

@@ -4,7 +4,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A term ends when its zxids are used up. Clients notice that only from the zxids (kernel/docs/design/proposals.md#counter-rollover).
+/// Tests zxid rollover: when the zxid counter is exhausted, a new term begins. Clients must notice nothing except a jump in the zxids
+/// (kernel/docs/design/proposals.md#counter-rollover).
 /// </summary>
 public class RolloverTests
 {
@@ -74,7 +75,8 @@ public class RolloverTests
         world.Wait(3);
         for (var i = 0; i < 40; i++)
             busy.Set("/a", $"{i}").SendAll();
-        // The log records two seconds of silence, half the timeout. The third second is lost, because it was only in the leader's memory.
+        // The session was idle for 3 s before the rollover, but only the first 2 s were recorded in the log. The new term resumes counting
+        // from there, so the 4 s timeout expires 2 s from now.
         world.Wait(1.9);
         Assert.False(silent.IsClosedByServer);
         world.Wait(0.2);
@@ -99,7 +101,7 @@ public class RolloverTests
         Assert.True(world.Server.Term > firstTerm);
     }
 
-    /// <summary>Returns the kinds of the replies, pongs first, because their order is not defined.</summary>
+    /// <summary>Returns the operation name of each reply. Pongs are sorted first, because they may overtake other replies.</summary>
     private static IEnumerable<string> Verbs(string[] received) =>
         received.Select(line => line.Split(' ')[0]).OrderByDescending(verb => verb == "pong");
 }

@@ -3,7 +3,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>With forceSync=no, replies do not wait for the disk, up to a limit. The disk still gets all entries.</summary>
+/// <summary>
+/// Tests forceSync=no, with which writes are acknowledged before they are flushed, as long as the unflushed bytes stay within a limit.
+/// Every entry is still written to disk eventually.
+/// </summary>
 public class UnflushedTests
 {
     private static readonly Settings Hasty = new() { FlushBeforeReply = false };
@@ -82,7 +85,8 @@ public class UnflushedTests
         world.Client("writer").Create("/b", "second");
         world.Settle(until: () => replies.Count == 2);
         Assert.Equal(2, replies.Count);
-        // Hide the commit from the follower. As with a large tree, it then takes no shutdown snapshot, which would wait for the flush.
+        // Keep the follower from learning that the writes are committed, so that it takes no snapshot at shutdown (as also happens with a
+        // large tree). A snapshot would wait for the journal flush anyway, and so mask a shutdown that does not.
         world.Isolate(2);
         while (follower.Server.State != state)
             world.Run(world.Settings.HeartbeatInterval);
@@ -124,8 +128,8 @@ public class UnflushedTests
     }
 
     /// <summary>
-    /// After a crash, acknowledged writes that were not flushed may be lost. The recovered state is an earlier one, and the server
-    /// continues from there.
+    /// With forceSync off, a power failure may lose acknowledged writes that were not yet flushed. The server must still recover a
+    /// consistent earlier state, and serve from it.
     /// </summary>
     [Fact]
     public void After_a_crash_only_the_newest_writes_may_be_missing()

@@ -5,7 +5,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>A silent session outlives its timeout while a member keeps clients waiting, but by at most three timeouts.</summary>
+/// <summary>
+/// Tests that the leader postpones session expiry while any member has a backlog of clients waiting to connect, since a silent session's
+/// client may be among them. Expiry is postponed by at most three session timeouts.
+/// </summary>
 public class PostponedExpiryTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);    // the session timeout of ServerWorld clients

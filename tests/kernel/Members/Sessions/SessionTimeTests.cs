@@ -5,7 +5,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Sessions live at least as long as their clients were told, and not much longer.</summary>
+/// <summary>Tests that a session never expires before the timeout that its client relies on, and expires soon after it.</summary>
 public class SessionTimeTests
 {
     [Fact]
@@ -27,7 +27,7 @@ public class SessionTimeTests
     [Fact]
     public void Expiry_is_never_early_and_at_most_one_tick_late()
     {
-        // Random pings, then silence. The session must exist until its timeout after the last ping, and end shortly afterwards.
+        // Ping at random intervals, then go silent. The session must expire exactly one timeout after the last ping.
         Gen.Select(Gen.Int[4000, 9000], Gen.Int[1, 3900].Array[0, 12], Gen.Int[1, 60_000]).Sample((timeout, pauses, seed) =>
         {
             var world = SoloWorld.Serving(seed: (ulong)seed);
@@ -58,7 +58,7 @@ public class SessionTimeTests
         world.Close(lost);
         world.Wait(9.9);
         Assert.Equal(1, world.Server.SessionCount);
-        world.Wait(0.2);                                     // 10 s after the attach, the last sign of life
+        world.Wait(0.2);                                     // just over 10 s after the reattach, which was the client's last activity
         Assert.Equal(0, world.Server.SessionCount);
 
         owner = world.Client(timeout: 10_000);
@@ -77,12 +77,12 @@ public class SessionTimeTests
         var owner = world.Client(timeout: 10_000);
         owner.Ping().SendAll().Expect("pong");                    // the client may rely on its session until t = 10 s
         world.Wait(1);
-        owner.Reattach(timeout: 4000);                       // the reply is lost
+        owner.Reattach(timeout: 4000);                       // assume that the client never receives the response with this shorter timeout
         if (fromSnapshot)
             world.Execute(OperatorRequest.Snapshot);
         world.Wait(1);
         world.KillAndRestart();
-        world.Wait(7.9);                                     // 9.9 s
+        world.Wait(7.9);                                     // now t = 9.9 s, so the client still relies on its session
         Assert.Equal(1, world.Server.SessionCount);
         world.Wait(10);
         Assert.Equal(0, world.Server.SessionCount);
@@ -95,7 +95,7 @@ public class SessionTimeTests
         var (client, other) = (world.Client(timeout: 4000), world.Client(timeout: 40_000));
         world.Wait(3.9);
         world.SlowDisk = true;
-        client.Create("/a").SendAll();                            // appended at 3.9, committed at 7.8
+        client.Create("/a").SendAll();                            // appended at t = 3.9 s, but committed only at t = 7.8 s
         world.Wait(3.9);
         world.Finish();
         client.Expect("create /a");
@@ -115,7 +115,7 @@ public class SessionTimeTests
         world.Wait(3.9);
         world.SlowDisk = true;
         var again = client.Reattach();
-        world.Wait(0.2);                                     // the first timer fires before the attach is committed
+        world.Wait(0.2);                                     // the original 4 s timeout elapses before the reattach commits
         world.SlowDisk = false;
         world.Settle();
         again.Expect("granted");
@@ -145,7 +145,7 @@ public class SessionTimeTests
         client.Create("/a").SendAll().Take();
         world.Wait(3.9);
         world.SlowDisk = true;
-        world.Wait(0.2);                                     // the close is waiting for the disk
+        world.Wait(0.2);                                     // the session times out, but the entry that closes it is not yet flushed
         client.Ping().Sync("/a").Set("/a", "1").SendAll();
         client.Expect();
         world.SlowDisk = false;
@@ -162,7 +162,7 @@ public class SessionTimeTests
         var clients = Enumerable.Range(0, 50).Select(_ => world.Client(timeout: 4000)).ToArray();
         world.Wait(1);
         world.Sleep(30);
-        // The host delivers its inputs in several batches, with a tick between them.
+        // After the pause, the pings reach the server over many batches, with ticks in between that could expire sessions.
         foreach (var client in clients)
         {
             client.Ping().SendAll().Expect("pong");
@@ -198,14 +198,14 @@ public class SessionTimeTests
         world.Sleep(4);
         world.SlowDisk = false;
         world.Finish();
-        world.Wait(0.05);   // the completions of the disk are read before the ping
+        world.Wait(0.05);   // the server processes the disk completions before it gets to the ping
         client.Ping().SendAll().Expect("pong");
     }
 
     [Fact]
     public void A_host_pause_extends_sessions_once_and_not_once_per_input()
     {
-        // The clock advances within a batch, so each input is a little later than the previous one.
+        // The clock advances within the batch, so every input arrives after the missed deadline and could look like a new pause.
         var world = SoloWorld.Serving();
         world.Client(timeout: 4000);
         var busy = world.Client(timeout: 40_000);
@@ -286,7 +286,8 @@ public class SessionTimeTests
         Assert.True(client.IsThrottled);
         client.Ping().SendAll();
         Assert.Equal(1, client.Unread);
-        world.Wait(20);                                      // its pings are not read while the disk hangs
+        // the connection is throttled, so its ping stays unread for five session timeouts
+        world.Wait(20);
         world.SlowDisk = false;
         world.Settle();
         Assert.Equal(1, world.Server.SessionCount);
@@ -340,12 +341,12 @@ public class SessionTimeTests
         var passwords = Enumerable.Range(0, 200).Select(_ => Convert.ToHexString(world.Client().Password)).ToList();
         Assert.Equal(200, passwords.Distinct().Count());
 
-        // The same session ids have other passwords with another seed.
+        // A server with a different seed issues the same session ids, but must give them different passwords.
         var elsewhere = SoloWorld.Serving(seed: 78);
         var others = Enumerable.Range(0, 200).Select(_ => Convert.ToHexString(elsewhere.Client().Password));
         Assert.Empty(passwords.Intersect(others));
 
-        // Nor are they plain random numbers, which would reveal the generator's state and so all later passwords.
+        // Passwords must not be raw PRNG output, which would reveal the generator's state and thus all later passwords.
         var random = new SeededRandom(77);
         var throws = Enumerable.Range(0, 2000).Select(_ => random.Next().ToString("X16", null)).ToHashSet();
         Assert.DoesNotContain(passwords, password => throws.Contains(password[..16]) || throws.Contains(password[16..]));

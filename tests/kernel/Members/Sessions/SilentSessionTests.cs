@@ -3,8 +3,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A session is silent for most of its timeout and then writes while the log is full. The reply tells the client that the session is alive,
-/// so the leader must keep it.
+/// Tests a session that is silent for most of its timeout and then writes while the log is full. The client takes the reply as proof that
+/// its session is alive, so the leader must renew the session for a full timeout.
 /// </summary>
 [Slow]
 public class SilentSessionTests
@@ -42,7 +42,7 @@ public class SilentSessionTests
     {
         var world = new ServerWorld(3, 0, new() { SegmentBytes = 64 << 20 }, new() { LogRingEntries = ring }, (_, _) => { }, _ => { });
         world.Elect(1);
-        world.Connect("silent", 2);       // with a timeout of 30 s
+        world.Connect("silent", 2);       // the session timeout is 30 s
         world.Run(TimeSpan.FromSeconds(29.9));
         for (var i = 0; i * 999 < ring; i++)
             world.Connect($"flood-{i}", 1);

@@ -6,8 +6,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// Touch reports: a follower tells the leader which sessions are active. Sessions of clients that ping stay open, whatever happens to a
-/// report.
+/// Tests touch reports, in which a follower tells the leader which sessions are active. A client that keeps pinging must keep its session
+/// even if reports or their responses are lost or delayed.
 /// </summary>
 public class TouchReportTests
 {
@@ -45,7 +45,8 @@ public class TouchReportTests
         world.Connect("client", 2);
         world.Connect("other", 2);
         world.Run(SessionTimeout / 3);
-        world.Client("other").Get("/");            // the next report is due a heartbeat interval after this one
+        // This read triggers a touch report now, so the read below cannot be reported until one heartbeat interval later.
+        world.Client("other").Get("/");
         world.Client("client").Get("/");
         world.Client("client").Close();
         world.Run(SessionTimeout - Second);
@@ -90,8 +91,8 @@ public class TouchReportTests
     }
 
     /// <summary>
-    /// The log has no space for the entry that marks a silent session as active again, so the report gets no reply. The same report also
-    /// lists a session that needs no such entry.
+    /// The leader cannot answer a touch report, because the log has no space for the entries that mark its silent sessions as active again.
+    /// The leader must still renew every session in the report, including one that needs no such entry.
     /// </summary>
     [Fact]
     public void A_touch_report_that_must_wait_renews_all_its_sessions()
@@ -105,7 +106,7 @@ public class TouchReportTests
             world.Connect(name, 2);
         world.Run(14 * Second);
         world.Client("lively").Ping();
-        world.Run(6 * Second);                     // the log says that all others are silent
+        world.Run(6 * Second);                     // by now every session except "lively" is recorded as silent in the log
         world.Connect("flood", 1);
         foreach (var member in world.All)
             member.IsDiskSlow = true;
@@ -116,11 +117,12 @@ public class TouchReportTests
         foreach (var name in (string[])["before", "lively", "after"])
             world.Client(name).Ping();
         world.Run(2 * Second);
-        world.Isolate(2);                          // the leader learns nothing more
+        world.Isolate(2);                          // so that no later touch report can renew the sessions
         foreach (var member in world.All)
             member.IsDiskSlow = false;
         world.Run(25 * Second);
-        Assert.True(IsOpen(world, "lively"));      // 33 s after its second-to-last ping
+        // 33 s have passed since this session's first ping, so it is still open only if the second ping renewed it.
+        Assert.True(IsOpen(world, "lively"));
         Assert.True(IsOpen(world, "before"));
         world.Run(6 * Second);
         Assert.False(IsOpen(world, "lively"));

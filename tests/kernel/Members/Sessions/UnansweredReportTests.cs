@@ -5,7 +5,10 @@ using static Quorate.Tests.Kits.Zones;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Clients that read and never ping, at a member whose touch reports stay unanswered. Member 3 leads.</summary>
+/// <summary>
+/// Tests that a member disconnects its clients in time for them to reconnect elsewhere when the leader does not confirm that it has renewed
+/// their sessions. The clients only read and never ping. Member 3 is the leader.
+/// </summary>
 public class UnansweredReportTests
 {
     private readonly Zones _zones = new([0, 0, 0]);
@@ -33,7 +36,8 @@ public class UnansweredReportTests
     [Fact]
     public void A_rarely_reading_client_with_a_four_second_timeout_gets_a_second_to_reconnect_elsewhere()
     {
-        _zones.Run(40 * Second);   // the first delayed frames raise the election timeout for a while
+        // Switching on the simulated link latency temporarily raises the adaptive election timeout. Wait until it is back to normal.
+        _zones.Run(40 * Second);
         var client = Connect(1, seconds: 4);
         client.Get("/");
         _zones.Run(4 * Second / 3);
@@ -142,7 +146,7 @@ public class UnansweredReportTests
 
     private bool IsConnected(ServerClient client) => !_output.Contains($"{client.Name} is disconnected");
 
-    /// <summary>Lets time pass, in which each connected client reads four times a second.</summary>
+    /// <summary>Runs the cluster for the given number of seconds, while each connected client reads four times a second.</summary>
     private void Poll(double seconds)
     {
         for (var end = World.Now + seconds * Second; World.Now < end; _zones.Run(Second / 4))

@@ -4,7 +4,10 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Member 3 rejoins in the same term. It has its leader's no-op entry, but lacks later entries.</summary>
+/// <summary>
+/// Tests that a follower (member 3) that returns within the same term serves no stale data. It already has the no-op entry of the current
+/// leader, so it may look up to date although it lacks later entries.
+/// </summary>
 public class ReturningFollowerTests
 {
     private readonly ServerWorld _world = new(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
@@ -83,7 +86,7 @@ public class ReturningFollowerTests
         _world.Settle();
     }
 
-    /// <summary>Replaces a member's disk with an empty one through a reconfig, then kills the member. Returns its old disk.</summary>
+    /// <summary>Gives the member an empty disk, readmits it with a reconfig, and then kills it. Returns its old disk.</summary>
     private CrashingDisk ReplaceDisk(int id)
     {
         _world.End(id, keeps: null);
@@ -101,7 +104,8 @@ public class ReturningFollowerTests
     }
 
     /// <summary>
-    /// Restarts member 3. It finishes recovery either before the leader's probe arrives, or after it and before a heartbeat.
+    /// Restarts member 3. If <paramref name="hearsHeartbeatFirst"/> is true, the leader's initial log probe is dropped, so the member
+    /// receives a heartbeat before its log has been compared with the leader's.
     /// </summary>
     private void Restart(bool hearsHeartbeatFirst)
     {

@@ -8,7 +8,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>A follower that installs a snapshot while its journal is still writing older entries.</summary>
+/// <summary>Tests the installation of a received snapshot, in particular while journal writes, backups or crashes interfere.</summary>
 public class SnapshotInstallTests
 {
     [Fact]
@@ -30,7 +30,8 @@ public class SnapshotInstallTests
         world.Run(4 * settings.HeartbeatInterval);
         Assert.True(world[1].Server.Raft.AwaitsSnapshot(follower.Id));
 
-        // The installer asserts that no segment is opened once the superblock has recorded the first segment of the new log.
+        // Deliver a delayed append before each disk step of the installation. The check is an assertion in the installer: once the
+        // superblock names the first segment of the new log, the old log must not open another segment.
         for (var before = follower.Server.Machine; follower.Server.Machine == before; follower.FinishDisk())
         {
             world.Deliver(late.Dequeue());
@@ -114,7 +115,8 @@ public class SnapshotInstallTests
         Assert.Equal(BackupStage.Writing, backup.Stage);
         var abandoned = backup.Snapshot;
 
-        // Shrink the leader's snapshot, so that it is installed before the backup's snapshot is complete.
+        // Empty the large znodes, so that the leader's snapshot is small enough for member 3 to install it before it has finished writing
+        // the backup.
         world.Cut(1, 3);
         paths.ForEach(path => world.Client("writer").Set(path, ""));
         Write(world, 150);
@@ -144,7 +146,8 @@ public class SnapshotInstallTests
         Assert.Contains("reader is disconnected", told);
         Assert.Contains("late is disconnected", told);
         Assert.False(world[3].Server.ServesReads);
-        Assert.Equal(1, world[3].Disk.Waiting);   // the read of the snapshot
+        // The only pending disk request reads the received snapshot, so the member has not started a snapshot of its own.
+        Assert.Equal(1, world[3].Disk.Waiting);
         ExpectCatchUp(world);
     }
 
@@ -231,7 +234,10 @@ public class SnapshotInstallTests
         Assert.Equal(leader.Server.Machine.Digest, world[3].Server.Machine.Digest);
     }
 
-    /// <summary>Returns an ensemble with 150 kB of data, whose member 3 has a client and a slow disk, and receives a snapshot.</summary>
+    /// <summary>
+    /// Returns a cluster with 150 kB of data, in which member 3 has fallen behind and is being sent a snapshot. Member 3 has a connected
+    /// client, and its disk requests stay pending until the test completes them.
+    /// </summary>
     private static ServerWorld WithFollowerBehind(int stateBytes, List<string>? told = null, bool readOnlyMode = false)
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1, ReadOnlyMode = readOnlyMode };

@@ -3,7 +3,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>How long a snapshot of a million znodes takes, and how far the log grows meanwhile.</summary>
+/// <summary>Tests the pacing of a snapshot of a million znodes: how long it takes, and how much the log can grow meanwhile.</summary>
 public class SnapshotPaceTests
 {
     private const int Znodes = 1_000_000;

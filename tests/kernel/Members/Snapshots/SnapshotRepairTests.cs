@@ -6,8 +6,8 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A repair by snapshot without a leader. Voter 1 is down, voter 2 is behind, and voter 3 is corrupt. The observers 4 and 5 have the lost
-/// entries only in their snapshots.
+/// Tests that a member with a corrupt log is repaired from a peer's snapshot while there is no leader. Voter 1 is down, voter 2 is behind,
+/// and voter 3 is corrupt. Observers 4 and 5 have the lost entries, but only in their snapshots.
 /// </summary>
 public class SnapshotRepairTests
 {
@@ -34,7 +34,7 @@ public class SnapshotRepairTests
         _world.Run(_world.Settings.ElectionTimeout);
         _znodes = _world[1].Server.ZnodeCount;
         foreach (var id in (int[])[1, 3, 4, 5])
-            _world.End(id, keeps: null);   // a restart empties the log in memory
+            _world.End(id, keeps: null);   // a restart clears the in-memory log, so the observers cannot send entries from it
         _world[3].Rot("/entry-0");
         foreach (var id in (int[])[2, 3, 4, 5])
             _world.Restart(id);

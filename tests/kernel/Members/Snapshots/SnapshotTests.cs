@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Snapshots of servers that are busy or idle.</summary>
+/// <summary>Tests when a standalone server writes snapshots, and that they are correct even if the tree changes meanwhile.</summary>
 public class SnapshotTests
 {
     private static SoloWorld Populated(int znodes, Limits? limits = null)
@@ -162,7 +162,10 @@ public class SnapshotTests
         Assert.DoesNotContain(world.Log, static note => note.Contains("Wrote snapshot", StringComparison.Ordinal));
     }
 
-    /// <summary>The host reads the state after the batch, so a later input of the same batch must not start the server again.</summary>
+    /// <summary>
+    /// The host checks whether the server has stopped only at the end of a batch. If a disk completion later in that batch resumed the
+    /// startup, the host would never see the stop.
+    /// </summary>
     [Fact]
     public void A_stop_during_the_start_is_final()
     {

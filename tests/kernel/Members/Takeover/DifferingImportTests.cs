@@ -5,12 +5,18 @@ using static Quorate.Tests.Members.TakeoverWorld;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Members whose ZooKeeper servers have different data at one zxid (kernel/docs/design/takeover.md#imports-that-differ).</summary>
+/// <summary>
+/// Tests a takeover from ZooKeeper servers that have diverged, so that the members import different data for the same zxid
+/// (kernel/docs/design/takeover.md#imports-that-differ).
+/// </summary>
 public class DifferingImportTests
 {
     private static readonly Limits Small = new() { FrameBytes = 16 << 10, LogRingBytes = 256 << 10, LogRingEntries = 256 };
 
-    /// <summary>Each letter is the data of a member. The first member has the longest log, and leads.</summary>
+    /// <summary>
+    /// <paramref name="states"/> has one letter per member, and members with the same letter import the same data. The first member has the
+    /// longest log, so it becomes the leader.
+    /// </summary>
     [Theory]
     [InlineData("aab", 'a'), InlineData("abb", 'b'), InlineData("abc", 'a'), InlineData("ab", 'a')]
     [InlineData("abbbc", 'b'), InlineData("abbcc", 'a')]
@@ -42,7 +48,8 @@ public class DifferingImportTests
         late.TakeOver(1);
         Assert.True(world.StepUntil(() => HaveServedOnly('a', [late]) && world.Agree()));
 
-        // The set-aside copy is a complete data directory: a server started on it has the old state, and detects the difference again.
+        // Check that the saved copy is a complete data directory: a server started on it has the originally imported data, and again
+        // detects that this differs from the cluster's.
         late.Stop();
         var files = FilesOf(late);
         var copies = files.FindAll(static file => file.IsSetAside && file.Kind != DiskFileKind.SetAsideManifest)
@@ -114,8 +121,8 @@ public class DifferingImportTests
             }, iter: 150);
 
     /// <summary>
-    /// Transaction 3 creates an ephemeral for an unknown session. Each member imports a different prefix of the history, and tails
-    /// ZooKeeper's log for the rest.
+    /// Transaction 3 creates an ephemeral znode for an unknown session. One member sees it while tailing ZooKeeper's log, and the others
+    /// see it during their initial import. Both paths must give the same result.
     /// </summary>
     [Fact]
     public void An_orphaned_ephemeral_leaves_the_same_state_wherever_the_import_ends()
@@ -135,7 +142,10 @@ public class DifferingImportTests
         Assert.All(members, static member => Assert.Equal((0, 0), (member.Warnings.Count, member.Server.Machine.Tree.EphemeralCount)));
     }
 
-    /// <summary>Follows a server whose snapshot has one of the znodes /a, /b and /c. The later transactions change only sessions.</summary>
+    /// <summary>
+    /// Starts a member that tails a simulated ZooKeeper server. That server's tree has the znode /a, /b or /c, depending on
+    /// <paramref name="state"/>. Its later transactions only open and close sessions.
+    /// </summary>
     private static Follower Follow(TakeoverWorld world, int id, char state, int length = 130, int leftToTail = 4096)
     {
         var source = new ZooKeeperMember();

@@ -7,7 +7,8 @@ using static Quorate.Tests.Members.TakeoverWorld;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// Two ensembles, A and B, that took over with the same configuration (kernel/docs/design/takeover.md#identity-after-a-takeover).
+/// Tests that two clusters, A and B, that took over from ZooKeeper with identical configurations still get distinct identities and reject
+/// each other's members (kernel/docs/design/takeover.md#identity-after-a-takeover).
 /// </summary>
 public class TakeoverIdentityTests
 {
@@ -158,7 +159,10 @@ public class TakeoverIdentityTests
         return member;
     }
 
-    /// <summary>Runs a takeover. With three or more members the last one is late, so the first leader does not know its disk id.</summary>
+    /// <summary>
+    /// Forms a cluster by having the given members take over from ZooKeeper. If there are three or more, the last one takes over only after
+    /// the others are serving, so the leader does not initially know its disk id.
+    /// </summary>
     private static Follower[] Ensemble(TakeoverWorld world, char site, uint epoch, params int[] ids)
     {
         var early = ids.Length < 3 ? ids.Length : ids.Length - 1;

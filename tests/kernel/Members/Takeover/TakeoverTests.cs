@@ -4,7 +4,10 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Members that take over from the servers of a ZooKeeper ensemble, each with its own history.</summary>
+/// <summary>
+/// Tests the live takeover from a ZooKeeper ensemble whose servers have different transaction histories. Each Quorate member imports and
+/// tails the files of one ZooKeeper server.
+/// </summary>
 public class TakeoverTests
 {
     private const int LeftToTail = 4096;
@@ -12,8 +15,9 @@ public class TakeoverTests
     private static readonly Limits Small = new() { FrameBytes = 16 << 10, LogRingBytes = 256 << 10, LogRingEntries = 256 };
 
     /// <summary>
-    /// One ZooKeeper server's history: a prefix of epoch 1, or the committed part of epoch 1 plus a prefix of epoch 2. The plan also says
-    /// at which transactions the server writes a snapshot and is imported.
+    /// The random parameters of one simulated ZooKeeper server. Its history is either the first <c>Length</c> transactions of epoch 1, or
+    /// the committed part of epoch 1 followed by <c>Length</c> transactions of epoch 2. It writes a snapshot after <c>SnapshotAt</c>
+    /// transactions, and Quorate imports its files after <c>ImportAt</c> transactions.
     /// </summary>
     private sealed record Plan(bool IsInSecondEpoch, int Length, int SnapshotAt, int ImportAt, bool LosesPower);
 
@@ -31,7 +35,8 @@ public class TakeoverTests
                 var histories = Array.ConvertAll<Plan, Txn[]>(
                     plans, plan => plan.IsInSecondEpoch ? [.. first[..committed], .. second[..plan.Length]] : first[..plan.Length]);
                 var newest = histories[..2].MaxBy(static history => history.LastOrDefault().Zxid)!;
-                // ZooKeeper's snapshots have only committed transactions, and those are in the newest history of each majority.
+                // A ZooKeeper snapshot contains only committed transactions, and the newest history in any majority has all of those. To be
+                // realistic, the third server may therefore snapshot only the prefix that it shares with that history.
                 var certain = histories[2].Zip(newest).TakeWhile(static pair => pair.First == pair.Second).Count();
                 var world = new TakeoverWorld(3, seed, Small);
                 var members = Enumerable.Range(0, 3).Select(i => Follow(

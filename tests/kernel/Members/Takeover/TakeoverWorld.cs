@@ -7,8 +7,9 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// Members that follow ZooKeeper servers, in virtual time. Those that have taken over are linked with the others of their site. All sites
-/// have the same configuration.
+/// A test harness that runs Quorate members in virtual time while they tail simulated ZooKeeper servers and then take over. Members are
+/// grouped into sites, which are separate clusters with identical configurations. Once a member has taken over, it connects to the other
+/// members of its site.
 /// </summary>
 internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int observers = 0)
 {
@@ -20,7 +21,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
 
     public bool ReadOnlyMode { get; init; }
 
-    /// <summary>Imports the files of a ZooKeeper server, and starts a member on them.</summary>
+    /// <summary>Imports the files of the given ZooKeeper server, and starts a member that goes on to tail that server's logs.</summary>
     public Follower Follow(int id, ZooKeeperMember source, int leftToTail, char site = 'A')
     {
         var lines = Enumerable.Range(1, size + observers)
@@ -41,7 +42,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
         return new(this, source, tail, settings, disk) { Site = site };
     }
 
-    /// <summary>Lets time pass until a condition is true, or for ten seconds. Returns the condition.</summary>
+    /// <summary>Runs until the given condition holds, for at most ten seconds of virtual time. Returns whether it holds.</summary>
     public bool Until(Func<bool> condition)
     {
         for (var steps = 0; steps < 500 && !condition(); steps++)
@@ -108,7 +109,9 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
 
         public MemoryDisk Disk { get; }
 
-        /// <summary>The member's site. When it next starts, it connects only to members of the same site.</summary>
+        /// <summary>
+        /// The cluster in whose network this member runs. On its next start, it connects only to members with the same value.
+        /// </summary>
         public char Site { get; set; }
 
         /// <summary>The warnings and errors that the member has logged, across restarts.</summary>
@@ -172,7 +175,10 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Join();
         }
 
-        /// <summary>Connects two members, replacing any link that either has to a server with the other's id.</summary>
+        /// <summary>
+        /// Connects this member to the given one. A member has one connection per server id, so any existing connection with a conflicting
+        /// id is closed first.
+        /// </summary>
         public void Link(Follower other)
         {
             foreach (var (one, id) in new[] { (this, other._settings.Id), (other, _settings.Id) })
