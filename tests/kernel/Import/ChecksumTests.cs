@@ -15,7 +15,7 @@ public class ChecksumTests
     }
 
     [Fact]
-    public void Checksums_of_parts_combine_to_that_of_the_whole() =>
+    public void A_checksum_computed_incrementally_equals_the_checksum_of_the_whole_input() =>
         Gen.Select(Gen.Byte.Array[0, 20_000], Gen.Int[0, 20_000]).Sample((bytes, at) =>
     {
         at = Math.Min(at, bytes.Length);
@@ -31,11 +31,11 @@ public class ChecksumTests
     });
 
     [Fact]
-    public void Adler32_does_not_overflow_on_the_greatest_bytes() =>
+    public void Adler32_does_not_overflow_on_a_long_run_of_0xFF_bytes() =>
         Assert.Equal(Slow(Enumerable.Repeat((byte)255, 200_000)), Adler32.Of(Enumerable.Repeat((byte)255, 200_000).ToArray()));
 
     [Fact]
-    public void The_password_of_a_recorded_session_is_computed_correctly() =>
+    public void The_password_derived_from_a_session_id_matches_the_one_recorded_from_ZooKeeper() =>
         Assert.Equal("b7b1dcf8b0075e7e8641aa9eea5bceaa", Convert.ToHexStringLower(ImportedTree.PasswordOf(new(0x100001d1ec20174))));
 
     private static uint Slow(IEnumerable<byte> bytes)

@@ -22,7 +22,7 @@ public class ExportTests
         Gen.Int[0, 20], Gen.Int[0, Owners.Length - 1], Gen.String[0, 50].Null(), Gen.Int[-1, 3], Gen.Int[0, int.MaxValue]).Array[0, 20];
 
     [Fact]
-    public void An_export_holds_the_tree_and_the_sessions_that_were_imported() => Znodes.Sample(znodes =>
+    public void Importing_and_then_exporting_preserves_the_tree_and_the_sessions() => Znodes.Sample(znodes =>
     {
         var (files, before) = Recorded(Snapshot(znodes));
         var export = new FolderExport(Imported(files), default);
@@ -47,7 +47,7 @@ public class ExportTests
     }
 
     [Fact]
-    public void Large_data_is_written_in_several_portions()
+    public void An_export_that_spans_several_chunks_preserves_large_znodes()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -60,7 +60,7 @@ public class ExportTests
     }
 
     [Fact]
-    public void The_zxid_of_an_export_is_above_the_zxids_that_Quorate_issues_after_it()
+    public void An_exports_last_zxid_exceeds_the_zxids_that_the_source_cluster_issues_afterwards()
     {
         MemoryDisk[] disks = [new(), new(), new()];
         var time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_700));
@@ -86,7 +86,7 @@ public class ExportTests
     }
 
     [Fact]
-    public void A_session_continues_with_its_ephemerals_or_is_left_out_with_them()
+    public void An_export_keeps_or_drops_each_session_together_with_its_ephemeral_znodes()
     {
         var snapshot = new SnapshotFile { Sessions = { new(new(Owner), 40_000) } };
         snapshot.SystemNodes(rootCversion: 1, rootPzxid: 7);
@@ -129,7 +129,7 @@ public class ExportTests
     }
 
     [Fact]
-    public void An_export_is_rejected_if_epochs_would_run_out()
+    public void An_export_is_rejected_if_the_zxid_epoch_is_too_close_to_its_maximum()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();

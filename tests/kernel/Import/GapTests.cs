@@ -12,7 +12,7 @@ public sealed class GapTests
     private const long NextEpoch = 1L << 32;
 
     [Fact]
-    public void Consecutive_logs_are_read_to_the_end()
+    public void Import_replays_all_transactions_of_consecutive_log_files()
     {
         var import = Import(
             ("snapshot.0", Snapshot()), ("log.1", Log(1, 5)), ("log.6", Log(6, 9)),
@@ -22,7 +22,7 @@ public sealed class GapTests
     }
 
     [Fact]
-    public void A_missing_log_is_named()
+    public void Import_fails_with_the_missing_zxid_range_if_a_log_file_is_missing()
     {
         var import = Import(("snapshot.0", Snapshot()), ("log.1", Log(1, 5)), ("log.a", Log(10, 12)));
         Vectors.Says("log.a", import.Error);
@@ -62,7 +62,7 @@ public sealed class GapTests
     }
 
     [Theory, InlineData("snapshot.9", true), InlineData("snapshot.100000000", true), InlineData("snapshot.9", false)]
-    public void A_corrupt_snapshot_from_a_leader_is_not_skipped_although_the_next_log_begins_an_epoch(string name, bool hasOlderLog)
+    public void Import_fails_if_a_snapshot_received_from_the_leader_is_corrupt(string name, bool hasOlderLog)
     {
         (string, byte[])[] older = hasOlderLog ? [("log.1", Log(1, 5))] : [];
         var import = Import([("snapshot.0", Snapshot()), .. older, (name, [1]), ("log.100000001", Log(NextEpoch + 1, NextEpoch + 3))]);
@@ -70,7 +70,7 @@ public sealed class GapTests
     }
 
     [Fact]
-    public void A_snapshot_without_any_log_is_refused_unless_the_operator_confirms_that_there_was_none()
+    public void Import_rejects_a_snapshot_without_logs_unless_TrustSnapshot_is_set()
     {
         var refused = Folder(new());
         Assert.Contains("There are snapshots but no log", refused.Refusal, StringComparison.Ordinal);
@@ -90,7 +90,7 @@ public sealed class GapTests
     /// write made after the snapshot.
     /// </summary>
     [Fact]
-    public void Logs_that_end_before_the_snapshot_are_refused_like_missing_ones()
+    public void Import_rejects_transaction_logs_that_end_before_the_snapshot()
     {
         var stale = new FolderImport(["snapshot.8"], ["log.1"], new());
         stale.Give(Snapshot());

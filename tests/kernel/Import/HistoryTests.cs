@@ -10,7 +10,7 @@ namespace Quorate.Tests.Import;
 public sealed class HistoryTests
 {
     [Fact]
-    public void The_epoch_has_precedence_over_the_last_transaction()
+    public void The_member_with_the_higher_epoch_is_newer_even_if_its_last_zxid_is_lower()
     {
         var behind = History(epoch: 1, (1, 9));
         var ahead = History(epoch: 2, (1, 5));
@@ -21,7 +21,7 @@ public sealed class HistoryTests
     }
 
     [Fact]
-    public void A_snapshot_newer_than_every_log_is_the_last_transaction()
+    public void A_members_last_zxid_comes_from_its_snapshot_if_that_is_newer_than_every_log()
     {
         var history = History(new LogFile(), "snapshot.3", "snapshot.1f");
         Assert.Equal(new(0x1f), history.Last);
@@ -29,7 +29,7 @@ public sealed class HistoryTests
 
     [Theory]
     [InlineData(0), InlineData(3)]
-    public void A_log_that_is_empty_or_ends_before_the_snapshot_does_not_make_a_member_older(int transactions)
+    public void An_empty_or_stale_log_does_not_lower_the_last_zxid_below_the_snapshots(int transactions)
     {
         var log = new LogFile();
         for (var zxid = 1; zxid <= transactions; zxid++)

@@ -18,7 +18,7 @@ public class ImportedFolderTests
     [InlineData("snapshot.0", "log.1", "snapshot.16")]
     [InlineData("snapshot.0", "log.1")]
     [InlineData("log.1")]
-    public void A_server_shows_the_imported_data(params string[] names)
+    public void A_server_started_after_an_import_serves_the_imported_tree(params string[] names)
     {
         var files = names.ToDictionary(name => name, Vectors.Bytes);
         var tree = Vectors.Import(files, new() { TrustEmpty = true }).Tree!;
@@ -28,7 +28,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void An_imported_session_keeps_its_password_and_its_end_deletes_its_ephemerals()
+    public void An_imported_session_keeps_its_password_and_closing_it_deletes_its_ephemerals()
     {
         var disk = Written(Recorded);
         var tree = Vectors.Import(Recorded).Tree!;
@@ -47,7 +47,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void A_znode_whose_acl_is_lost_is_inaccessible_until_the_superuser_repairs_it()
+    public void An_imported_znode_with_a_missing_ACL_is_inaccessible_until_the_superuser_sets_one()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -79,7 +79,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void An_abandoned_session_expires_after_its_own_timeout()
+    public void An_imported_session_expires_after_its_timeout_if_its_client_is_silent()
     {
         var time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000));
         using var server = MemoryEnsemble.Start(new() { Disk = Written(Recorded), Time = time });
@@ -93,7 +93,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void Zxids_continue_in_a_new_epoch_and_a_restart_changes_nothing()
+    public void After_an_import_zxids_continue_in_the_next_epoch_and_the_tree_survives_a_restart()
     {
         var disk = Written(Recorded);
         var before = Vectors.Import(Recorded).Tree!.LastZxid;
@@ -116,7 +116,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void A_promised_epoch_is_not_used_again()
+    public void Zxids_after_an_import_use_an_epoch_above_ZooKeepers_currentEpoch()
     {
         using var server = Serve(Written(Recorded, promised: "41\n"));
         using var session = Connect(server);
@@ -125,7 +125,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void Members_of_the_former_ensemble_are_omitted_and_znodes_missing_in_old_versions_are_added()
+    public void Import_clears_the_config_znode_and_adds_system_znodes_that_old_ZooKeeper_versions_lack()
     {
         var snapshot = new SnapshotFile();
         snapshot.Node("", cversion: 1);
@@ -141,7 +141,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void Siblings_and_ephemerals_keep_the_order_of_their_creation()
+    public void Import_orders_children_by_creation_and_keeps_each_sessions_ephemerals()
     {
         var snapshot = new SnapshotFile { Sessions = { new(new(LogFile.Session), 30_000) } };
         snapshot.SystemNodes(rootCversion: 4, rootPzxid: 9);
@@ -158,7 +158,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void Data_from_which_no_server_could_continue_is_refused_despite_valid_checksums()
+    public void Import_rejects_an_ephemeral_with_children_and_an_exhausted_epoch_despite_valid_checksums()
     {
         var children = new SnapshotFile { Sessions = { new(new(LogFile.Session), 30_000) } };
         children.SystemNodes();
@@ -173,7 +173,7 @@ public class ImportedFolderTests
 
     /// <summary>Cuts the power after a random number of disk requests, and loses a random subset of the unflushed sectors.</summary>
     [Fact]
-    public void A_power_failure_leaves_the_whole_state_or_nothing_that_a_server_would_serve()
+    public void A_power_failure_during_an_import_never_leaves_a_partial_state_that_a_server_would_serve()
     {
         var whole = Recover(Write(new(), int.MaxValue, () => true)).Snapshot;
         Assert.NotEmpty(whole);
@@ -186,7 +186,7 @@ public class ImportedFolderTests
     }
 
     [Fact]
-    public void A_disk_error_ends_the_import_with_a_reason()
+    public void A_full_disk_fails_the_import_with_a_no_space_error()
     {
         foreach (var kind in (DiskFileKind[])[DiskFileKind.Snapshot, DiskFileKind.Superblock])
         {

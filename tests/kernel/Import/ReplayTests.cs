@@ -8,7 +8,7 @@ namespace Quorate.Tests.Import;
 public class ReplayTests
 {
     [Fact]
-    public void The_empty_snapshot_and_the_log_produce_the_later_snapshot()
+    public void Replaying_ZooKeepers_log_onto_its_empty_snapshot_yields_the_state_of_its_later_snapshot()
     {
         var replayed = Vectors.ImportOf("snapshot.0", "log.1");
         var loaded = Vectors.ImportOf("snapshot.16");
@@ -23,7 +23,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void After_the_later_snapshot_no_transaction_of_the_log_is_left_to_apply()
+    public void Import_replays_no_transactions_if_the_newest_snapshot_covers_the_whole_log()
     {
         var import = Vectors.ImportOf(Vectors.Names);
         Assert.Null(import.Error);
@@ -45,7 +45,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_start_without_a_snapshot_can_be_permitted()
+    public void Import_of_logs_without_a_snapshot_fails_unless_TrustEmpty_is_set()
     {
         var files = new Dictionary<string, byte[]> { ["log.1"] = Vectors.Bytes("log.1") };
         Vectors.Says("no snapshot", Vectors.Import(files).Error);
@@ -55,7 +55,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Parents_come_before_children_and_siblings_in_the_order_of_their_creation()
+    public void The_imported_tree_lists_parents_before_children_and_siblings_in_creation_order()
     {
         var paths = Vectors.ImportOf("snapshot.16").Tree!.Nodes.Select(node => Encoding.UTF8.GetString(node.Path.Span)).ToList();
         Assert.Equal(
@@ -66,7 +66,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_session_keeps_its_timeout_and_its_computable_password()
+    public void An_imported_session_keeps_its_id_and_timeout_and_has_a_password_derived_from_its_id()
     {
         var session = Assert.Single(Vectors.ImportOf("snapshot.0", "log.1").Tree!.Sessions);
         Assert.Equal(new(new SessionId(0x1000023bfc30000), 10_000), session);
@@ -74,7 +74,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_wrong_digest_names_its_transaction()
+    public void A_digest_mismatch_fails_the_import_and_the_error_names_the_transaction()
     {
         var log = new LogFile().Txn(1, OpCode.CreateSession, writer => writer.Int(4000), digest: 1371985504)
             .Txn(2, OpCode.Create, writer => ForeignFiles.Create(writer, "/a", 1, false, "", "world"), digest: 1).Bytes();
@@ -86,7 +86,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_wrong_digest_of_a_snapshot_is_an_error_unless_the_next_transaction_corrects_it()
+    public void A_snapshot_digest_mismatch_fails_the_import_unless_the_next_transactions_digest_matches()
     {
         var snapshot = new SnapshotFile { Digest = new(new(5), 2, 12345) };
         snapshot.SystemNodes();
@@ -102,7 +102,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Creating_an_existing_znode_only_raises_the_cversion_of_the_parent()
+    public void Replaying_the_create_of_an_existing_znode_updates_only_its_parent()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -115,7 +115,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_create_never_lowers_the_cversion_of_the_parent()
+    public void Replaying_a_create_never_lowers_the_parents_cversion()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes(rootCversion: 7, rootPzxid: 12);
@@ -125,7 +125,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Deleting_a_missing_znode_still_raises_the_pzxid_of_the_parent()
+    public void Replaying_the_delete_of_a_missing_znode_still_raises_the_parents_pzxid()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes(rootCversion: 1, rootPzxid: 3);
@@ -133,7 +133,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Changing_a_missing_znode_is_not_an_error()
+    public void Replaying_writes_to_a_missing_znode_does_not_fail_the_import()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -142,7 +142,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_znode_that_is_created_again_is_first_deleted_with_its_children()
+    public void Replay_can_delete_and_recreate_a_znode_that_has_children_in_the_fuzzy_snapshot()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes(rootCversion: 1, rootPzxid: 3);
@@ -156,7 +156,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void An_acl_newer_than_the_table_of_the_snapshot_comes_from_the_log()
+    public void An_ACL_missing_from_the_snapshots_ACL_table_is_recovered_from_the_log()
     {
         var snapshot = new SnapshotFile { Acls = { [1] = "ip" } };
         snapshot.SystemNodes();
@@ -202,7 +202,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void The_kind_of_create_decides_the_stored_owner()
+    public void Replay_derives_the_ephemeral_owner_field_from_the_create_mode()
     {
         var snapshot = new SnapshotFile { Sessions = { new(new(LogFile.Session), 4000) } };
         snapshot.SystemNodes();
@@ -226,7 +226,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void A_close_without_paths_deletes_all_ephemerals_of_its_session_and_of_no_other()
+    public void Replaying_closeSession_without_a_path_list_deletes_exactly_that_sessions_ephemerals()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -247,7 +247,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Ephemerals_of_unknown_sessions_are_omitted_with_a_note()
+    public void Import_skips_and_reports_ephemerals_whose_session_is_unknown()
     {
         var snapshot = new SnapshotFile { Sessions = { new(new(5), 4000) } };
         snapshot.SystemNodes();
@@ -260,7 +260,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Quota_stats_are_recounted()
+    public void Import_recomputes_quota_usage_from_the_imported_tree()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -287,7 +287,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void Unknown_and_invalid_records_are_named()
+    public void An_unknown_or_malformed_log_record_fails_the_import_and_the_error_names_its_type()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -307,7 +307,7 @@ public class ReplayTests
     }
 
     [Fact]
-    public void The_incremental_digest_is_that_of_the_whole_tree() =>
+    public void The_digest_updated_during_replay_equals_the_digest_recomputed_from_the_whole_tree() =>
         Gen.Int[0, 5].Select(Gen.Int[0, 4], Gen.Int[0, 4]).Array[1, 40].Sample(steps =>
         {
             var snapshot = new SnapshotFile { Sessions = { new(new(LogFile.Session), 4000) } };

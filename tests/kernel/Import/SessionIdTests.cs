@@ -13,7 +13,7 @@ public sealed class SessionIdTests
     private const long Distinct = unchecked((long)0xffa2_f0c5_d123_0001), Ambiguous = unchecked((long)0xff00_0012_3456_0001);
 
     [Fact]
-    public void An_open_session_owns_its_ephemerals()
+    public void An_imported_session_whose_id_begins_with_0xff_keeps_its_ephemerals()
     {
         var tree = Import(Distinct, Lock(Distinct)).Tree;
         Assert.Equal(2, tree.Nodes.Count(static node => node.Session.Value == Distinct));
@@ -22,7 +22,7 @@ public sealed class SessionIdTests
 
     [Theory]
     [InlineData(Distinct, null), InlineData(Ambiguous, null), InlineData(Ambiguous, 100)]
-    public void The_ephemerals_of_a_closed_session_are_gone_and_ttl_znodes_stay(long session, int? leftToTail)
+    public void Closing_a_0xff_session_deletes_its_ephemerals_but_not_TTL_znodes(long session, int? leftToTail)
     {
         var tree = Import(session, Lock(session).Txn(4, OpCode.CloseSession, static _ => { }, session: session), leftToTail).Tree;
         Assert.Equal(SystemNodes.Count + 1, tree.Count);
@@ -30,11 +30,11 @@ public sealed class SessionIdTests
     }
 
     [Fact]
-    public void An_open_session_whose_id_is_also_a_ttl_is_rejected() =>
+    public void Import_rejects_an_open_session_whose_id_is_indistinguishable_from_an_encoded_TTL() =>
         Vectors.Says("session 0xff00001234560001", Import(Ambiguous, Lock(Ambiguous)).Error);
 
     [Fact]
-    public void Tailing_is_interrupted_by_a_session_whose_id_is_also_a_ttl()
+    public void Log_tailing_stops_at_a_session_whose_id_is_indistinguishable_from_an_encoded_TTL()
     {
         var tail = new ZooKeeperTail(Zxid.Zero, known: null, largest: 1000);
         tail.Begin(new([], ["log.1"]), hasEnded: false);

@@ -22,20 +22,20 @@ public class TailTests
             .Select(Gen.Int[0, 600]).Array[1, 30];
 
     [Fact]
-    public void Tailing_ends_with_the_state_of_ZooKeeper_after_any_sequence_of_its_file_changes() =>
+    public void Log_tailing_reproduces_ZooKeepers_state_after_any_sequence_of_file_changes() =>
         Steps(Step.ReceiveSnapshot).Sample(static steps => Follow(steps), iter: 150);
 
     [Fact]
-    public void The_import_restarts_if_a_received_snapshot_is_purged_before_it_is_noticed() => Assert.Equal(1, Follow([
+    public void The_import_restarts_if_ZooKeeper_purges_a_leaders_snapshot_before_tailing_sees_it() => Assert.Equal(1, Follow([
         (Step.Write, 0), (Step.Write, 8), (Step.Read, 0), (Step.ReceiveSnapshot, 1), (Step.Write, 16), (Step.Snapshot, 0), (Step.Purge, 0),
     ]));
 
     [Fact]
-    public void Writes_snapshots_and_elections_need_no_second_import() =>
+    public void Log_tailing_continues_through_writes_snapshots_and_elections_without_restarting_the_import() =>
         Steps(Step.Restart).Sample(static steps => Assert.Equal(0, Follow(steps)), iter: 60);
 
     [Theory, InlineData(true, "truncated"), InlineData(false, "to replace its log")]
-    public void A_replaced_tail_starts_the_import_again(bool truncates, string reason)
+    public void Log_tailing_is_interrupted_if_ZooKeeper_discards_transactions_already_read(bool truncates, string reason)
     {
         var member = new ZooKeeperMember();
         var tail = TailOf(member.Import(0));
@@ -52,7 +52,7 @@ public class TailTests
     }
 
     [Fact]
-    public void A_corrupt_record_is_an_error_once_ZooKeeper_has_stopped()
+    public void Log_tailing_reports_a_corrupt_record_only_after_ZooKeeper_has_stopped()
     {
         var tail = TailOf(new ZooKeeperMember().Import(0));
         var log = new LogFile().Create(1, "/a", 1).Create(2, "/b", 2).Bytes();
@@ -73,7 +73,7 @@ public class TailTests
         new([0, 65_400, 70_000, (1 << 20) + 65_400, 3 << 20], [false, true], [false, true]);
 
     [Theory, MemberData(nameof(Holes))]
-    public void A_cut_record_in_a_closed_log_is_an_error_if_a_whole_record_follows(int zeros, bool isFollowed, bool hasNextLog)
+    public void A_torn_record_in_a_finished_log_is_an_error_if_a_valid_record_follows(int zeros, bool isFollowed, bool hasNextLog)
     {
         var tail = TailOf(new ZooKeeperMember().Import(0));
         var nextEpoch = new Zxid(new Term(1), 1).Value;
@@ -89,7 +89,7 @@ public class TailTests
     }
 
     [Fact]
-    public void The_transaction_of_the_largest_request_needs_no_second_import()
+    public void Log_tailing_reads_a_maximum_size_transaction_without_restarting_the_import()
     {
         var tail = TailOf(new ZooKeeperMember().Import(0));
         var log = new LogFile().SetData(1, "/", new('d', new Limits().FrameBytes - 21), 1).Bytes();

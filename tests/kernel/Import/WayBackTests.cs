@@ -32,7 +32,7 @@ public class WayBackTests
         }, iter: 4);
 
     [Fact]
-    public void The_state_at_which_writes_stop_has_every_acknowledged_write_and_never_changes() =>
+    public void StopWrites_keeps_every_acknowledged_write_and_freezes_the_tree_even_across_restarts() =>
         Gen.Select(Gen.Int[0, 2], Gen.Int[0, 8], Gen.Int[0, 2], Gen.Bool).Sample(static (asked, stopAt, slow, snapshots) =>
         {
             using var trio = new MemoryTrio();

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Import;
 public class ZooKeeperFolderTests
 {
     [Fact]
-    public void Snapshots_are_listed_newest_first_and_logs_oldest_first_by_number_not_by_text()
+    public void Snapshots_are_sorted_newest_first_and_logs_oldest_first_by_numeric_zxid()
     {
         string[] names = ["log.a", "log.1", "log.100000001", "snapshot.9", "snapshot.10", "snapshot.100000000", "acceptedEpoch",
             "currentEpoch", "snapshot.x", "log.1.old"];
@@ -28,11 +28,11 @@ public class ZooKeeperFolderTests
             .Select(log => log.Name)));
 
     [Fact]
-    public void If_all_logs_begin_later_all_are_replayed() =>
+    public void All_logs_are_replayed_if_they_all_begin_after_the_snapshot() =>
         Assert.Equal(2, new ZooKeeperFolder([], ["log.14", "log.a"]).LogsAfter(new(3)).Count);
 
     [Fact]
-    public void Files_with_similar_names_are_ignored()
+    public void Files_whose_names_only_resemble_snapshot_or_log_names_are_ignored()
     {
         foreach (var name in (ReadOnlySpan<string>)["snapshot", "snapshot.", "snapshot.-1", "snapshot.0x5", "snapshot.5.zip", "log.5.gz",
             "log. 5", "log.fffffffffffffffff", "log.ffffffffffffffff", "LOG.5", "snapshot.5.gz.gz"])
@@ -43,7 +43,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void Epochs_are_decimal_text()
+    public void Epoch_files_are_parsed_as_decimal_numbers()
     {
         Assert.True(ZooKeeperFolder.TryParseNumber("12\n"u8, out var epoch));
         Assert.Equal(12, epoch);
@@ -52,7 +52,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void A_compressed_copy_is_used_only_if_the_plain_file_is_corrupt()
+    public void A_gzipped_snapshot_is_read_only_if_its_uncompressed_copy_is_corrupt()
     {
         var import = new ZooKeeperImport(new(["snapshot.5.gz", "snapshot.5"], []), new());
         Assert.Equal("snapshot.5", import.Wanted!.Value.Name);
@@ -61,7 +61,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void Snappy_is_refused_with_an_alternative()
+    public void A_Snappy_snapshot_is_rejected_with_advice_to_change_the_compression_method()
     {
         var import = new ZooKeeperImport(new(["snapshot.5.snappy"], ["log.1"]), new());
         Assert.Null(import.Wanted);
@@ -69,7 +69,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void An_empty_folder_is_refused()
+    public void Import_rejects_a_directory_without_snapshots_or_logs()
     {
         var import = new ZooKeeperImport(new(["myid"], []), new());
         Vectors.Says("no ZooKeeper snapshot or log", import.Error);
@@ -77,7 +77,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void A_corrupt_newest_snapshot_is_skipped_with_a_note()
+    public void Import_reports_a_corrupt_newest_snapshot_and_falls_back_to_an_older_one()
     {
         var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
         files["snapshot.16"][200] ^= 1;
@@ -99,7 +99,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void After_a_corrupt_newest_snapshot_the_logs_must_reach_as_far_as_it_did()
+    public void Import_fails_if_the_newest_snapshot_is_corrupt_and_the_logs_end_before_its_zxid()
     {
         var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
         files["snapshot.16"][200] ^= 1;
@@ -111,7 +111,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void When_every_snapshot_is_corrupt_the_newest_is_named()
+    public void If_every_snapshot_is_corrupt_the_import_error_names_the_newest()
     {
         var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
         files["snapshot.16"][200] ^= 1;
@@ -120,7 +120,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void A_snapshot_whose_logs_stop_before_it_was_finished_is_refused()
+    public void Import_rejects_a_fuzzy_snapshot_that_contains_changes_beyond_the_end_of_the_logs()
     {
         var snapshot = new SnapshotFile { LastProcessed = new(12) };
         snapshot.SystemNodes();
@@ -139,7 +139,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void A_snapshot_that_was_taken_under_writes_needs_its_logs_or_the_consent_of_the_operator()
+    public void A_fuzzy_snapshot_without_its_logs_is_imported_only_if_the_operator_overrides_the_checks()
     {
         var snapshot = new SnapshotFile { Digest = new(new(0xa), 2, 99), LastProcessed = new(0xa) };
         snapshot.SystemNodes(rootCversion: 1, rootPzxid: 9);
@@ -152,7 +152,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void Logs_that_begin_epochs_after_a_snapshot_are_an_error_only_if_a_newer_snapshot_is_corrupt()
+    public void An_epoch_change_between_snapshot_and_first_log_fails_the_import_only_if_a_newer_snapshot_is_corrupt()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -170,7 +170,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void Several_logs_are_read_in_order_and_transactions_of_the_snapshot_are_skipped()
+    public void Import_replays_logs_in_order_and_skips_transactions_already_in_the_snapshot()
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -188,7 +188,7 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void Random_bytes_never_make_an_import_throw() =>
+    public void Randomly_corrupted_or_truncated_files_never_make_an_import_throw() =>
         Gen.Select(Gen.Int[0, 2], Gen.Int[0, 3000], Gen.Byte, Gen.Int[0, 3000], Gen.Bool).Sample((file, at, flip, length, cut) =>
         {
             var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);

@@ -9,7 +9,7 @@ namespace Quorate.Tests.Import;
 public class ZooKeeperLogTests
 {
     [Fact]
-    public void A_log_of_the_real_server_is_read_correctly()
+    public void A_transaction_log_written_by_a_real_ZooKeeper_is_parsed_correctly()
     {
         var log = new ZooKeeperLog("log.1", Vectors.Bytes("log.1"));
         foreach (var txn in Vectors.Json("log.1").GetProperty("txns").EnumerateArray())
@@ -34,7 +34,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void A_close_without_paths_is_recognised_by_its_length()
+    public void A_closeSession_record_without_a_path_list_is_recognized_by_its_length()
     {
         var reader = new JuteReader([]);
         Assert.Equal(0, CloseSessionTxn.Read(ref reader).Paths.Count);
@@ -67,7 +67,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void Every_flipped_byte_of_a_log_outside_the_padding_is_found()
+    public void A_corrupt_byte_anywhere_in_a_log_except_its_padding_is_detected()
     {
         var good = Vectors.Bytes("log.1");
         var end = Ends(good)[^1];
@@ -95,7 +95,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void A_log_truncated_anywhere_has_the_records_before_the_cut()
+    public void A_log_truncated_at_any_offset_yields_all_complete_records_before_that_offset()
     {
         var good = Vectors.Bytes("log.1");
         var ends = Ends(good);
@@ -114,7 +114,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void An_incomplete_last_record_is_torn_and_omitted()
+    public void A_partly_written_last_record_is_skipped_as_a_torn_write()
     {
         var good = Vectors.Bytes("log.1");
         var ends = Ends(good);
@@ -128,7 +128,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void A_hole_before_complete_records_is_corruption()
+    public void A_zeroed_record_followed_by_complete_records_is_reported_as_corruption()
     {
         var bytes = Vectors.Bytes("log.1");
         var ends = Ends(bytes);
@@ -139,7 +139,7 @@ public class ZooKeeperLogTests
     }
 
     [Theory, InlineData(0), InlineData(4096)]
-    public void A_record_that_is_cut_anywhere_before_a_complete_one_is_corruption(int zeros)
+    public void A_truncated_record_followed_by_a_complete_record_is_reported_as_corruption(int zeros)
     {
         var whole = new LogFile().Create(1, "/a", 1).SetData(2, "/a", new('d', 300), 1).Delete(3, "/a").Bytes();
         var ends = Ends(whole);
@@ -148,7 +148,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void A_torn_record_whose_data_are_a_copy_of_the_log_is_omitted()
+    public void A_torn_last_record_is_skipped_even_if_its_data_looks_like_valid_log_records()
     {
         var copy = new LogFile().Create(1, "/a", 1).Bytes();
         var whole = new LogFile().Create(1, "/a", 1).Txn(2, OpCode.SetData, writer =>
@@ -162,7 +162,7 @@ public class ZooKeeperLogTests
     }
 
     [Fact]
-    public void A_wrong_checksum_at_the_end_says_how_to_truncate_the_log()
+    public void A_checksum_error_suggests_truncating_the_log_only_if_it_is_in_the_last_record()
     {
         var bytes = Vectors.Bytes("log.1");
         var ends = Ends(bytes);

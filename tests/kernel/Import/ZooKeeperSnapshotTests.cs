@@ -5,7 +5,7 @@ namespace Quorate.Tests.Import;
 public class ZooKeeperSnapshotTests
 {
     [Theory, InlineData("snapshot.0"), InlineData("snapshot.16")]
-    public void A_snapshot_of_the_real_server_is_read_correctly(string name)
+    public void A_snapshot_written_by_a_real_ZooKeeper_is_parsed_correctly(string name)
     {
         Assert.True(ZooKeeperSnapshot.TryRead(name, Vectors.Bytes(name), out var snapshot, out var flaw), flaw?.ToString());
         var json = Vectors.Json(name);
@@ -24,7 +24,7 @@ public class ZooKeeperSnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_that_ends_after_the_first_seal_is_complete()
+    public void A_snapshot_that_ends_after_the_checksum_of_its_tree_is_complete()
     {
         var bytes = Vectors.Bytes("snapshot.16")[..(Vectors.Json("snapshot.16").GetProperty("end1").GetInt32())];
         Assert.True(ZooKeeperSnapshot.TryRead("snapshot.16", bytes, out var snapshot, out _));
@@ -33,7 +33,7 @@ public class ZooKeeperSnapshotTests
     }
 
     [Theory, InlineData(true, true), InlineData(true, false), InlineData(false, true), InlineData(false, false)]
-    public void The_parts_after_the_first_seal_are_optional(bool withDigest, bool withLastProcessed)
+    public void The_digest_and_last_processed_zxid_sections_of_a_snapshot_are_optional(bool withDigest, bool withLastProcessed)
     {
         var file = new SnapshotFile();
         file.Node("");
@@ -46,7 +46,7 @@ public class ZooKeeperSnapshotTests
     }
 
     [Fact]
-    public void A_digest_older_than_version_2_is_text_and_is_skipped()
+    public void A_snapshot_digest_in_the_legacy_text_format_is_ignored()
     {
         var file = new SnapshotFile { OldDigest = "1a2b3c4d", LastProcessed = new(3) };
         file.Node("");
@@ -56,7 +56,7 @@ public class ZooKeeperSnapshotTests
     }
 
     [Fact]
-    public void Every_flipped_byte_of_a_snapshot_is_found()
+    public void A_corrupt_byte_anywhere_in_a_snapshot_is_detected()
     {
         var good = Vectors.Bytes("snapshot.16");
         for (var at = 0; at < good.Length; at++)
@@ -71,7 +71,7 @@ public class ZooKeeperSnapshotTests
     }
 
     [Fact]
-    public void A_truncated_snapshot_is_refused_unless_it_ends_after_a_seal()
+    public void A_truncated_snapshot_is_rejected_unless_it_ends_exactly_after_a_section_checksum()
     {
         var good = Vectors.Bytes("snapshot.16");
         var firstSeal = Vectors.Json("snapshot.16").GetProperty("end1").GetInt32();

@@ -20,7 +20,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void An_open_session_or_a_surplus_file_fails_the_baseline_check()
+    public void The_leak_check_fails_on_an_open_session_or_a_leftover_file()
     {
         _world.Connect("client", 1);
         Assert.Throws<BrokenInvariantException>(() => _world[1].Server.CheckBaseline([]));
@@ -30,7 +30,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_new_leader_releases_the_connections_of_its_unreported_touches()
+    public void A_follower_that_becomes_leader_does_not_leak_connections_whose_pings_it_had_not_reported()
     {
         _world.Connect("client", 2);
         _world.End(1, keeps: null);
@@ -40,7 +40,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_leader_deletes_an_old_snapshot_whose_receiver_stays_down()
+    public void A_leader_deletes_an_old_snapshot_if_the_follower_receiving_it_stays_down()
     {
         BeginTransfer(znodeBytes: 10);
         _world.End(3, keeps: null);
@@ -51,7 +51,7 @@ public sealed class BaselineTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_leader_ends_the_transfer_to_a_connected_but_silent_receiver_and_starts_another_when_it_responds(bool restarts)
+    public void A_leader_aborts_a_snapshot_transfer_to_an_unresponsive_follower_and_retries_when_it_responds(bool restarts)
     {
         BeginTransfer(znodeBytes: 50_000);
         if (restarts)
@@ -71,7 +71,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_leader_keeps_the_transfer_to_a_silent_receiver_that_may_be_loading_the_snapshot()
+    public void A_leader_does_not_abort_a_snapshot_transfer_while_the_follower_may_be_loading_the_snapshot()
     {
         BeginTransfer(znodeBytes: 10_000);
         SendRestToHungDisk();
@@ -81,7 +81,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_follower_deletes_a_snapshot_that_it_rejects_while_writes_are_in_flight()
+    public void A_follower_deletes_a_rejected_snapshot_even_if_disk_writes_to_it_were_in_flight()
     {
         BeginTransfer(znodeBytes: 50_000);
         var follower = _world[3];
@@ -97,7 +97,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_follower_deletes_a_received_snapshot_that_its_log_has_overtaken()
+    public void A_follower_deletes_a_received_snapshot_if_it_has_meanwhile_caught_up_from_the_log()
     {
         _world[3].HungFiles = [DiskFileKind.Snapshot];
         BeginTransfer(znodeBytes: 10);

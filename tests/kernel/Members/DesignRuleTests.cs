@@ -9,7 +9,7 @@ namespace Quorate.Tests.Members;
 public class DesignRuleTests
 {
     [Fact]
-    public void After_an_installed_snapshot_client_connections_are_closed_so_that_no_watch_misses_a_change()
+    public void Installing_a_snapshot_closes_client_connections_so_that_no_watch_misses_a_change()
     {
         using var trio = new MemoryTrio(Small, new() { SnapshotEveryEntries = 20, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
         var behind = trio.Follower;
@@ -37,7 +37,7 @@ public class DesignRuleTests
     }
 
     [Fact]
-    public void A_session_that_is_requested_twice_is_created_once()
+    public void A_session_request_resent_after_a_leader_change_creates_only_one_session()
     {
         using var trio = new MemoryTrio();
         var (leader, origin, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
@@ -57,7 +57,7 @@ public class DesignRuleTests
     }
 
     [Fact]
-    public void A_repeated_write_is_applied_once_and_in_order()
+    public void Writes_resent_after_a_leader_change_are_applied_exactly_once_and_in_order()
     {
         using var trio = new MemoryTrio();
         var (leader, origin, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
@@ -78,7 +78,7 @@ public class DesignRuleTests
     }
 
     [Fact]
-    public void A_write_whose_link_broke_is_sent_again_on_the_new_link_to_the_same_leader()
+    public void A_follower_resends_a_forwarded_write_after_reconnecting_to_the_same_leader()
     {
         using var trio = new MemoryTrio();
         var (leader, origin) = (trio.Leader, trio.Follower);

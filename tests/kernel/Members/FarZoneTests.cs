@@ -12,16 +12,16 @@ public class FarZoneTests
     [InlineData(1, 2, 30)]
     [InlineData(1, 3, 150)]
     [InlineData(3, 1, 150)]
-    public void A_sync_at_one_of_three_voters_takes_one_round_trip_despite_other_requests(int leader, int follower, int milliseconds) =>
+    public void With_three_voters_a_sync_at_a_follower_takes_one_round_trip_under_load(int leader, int follower, int milliseconds) =>
         Assert.InRange(LongestSync(LedBy(leader), follower, other: 6 - leader - follower), milliseconds, milliseconds + 6);
 
     [Theory]
     [InlineData(5, 0), InlineData(4, 0), InlineData(4, 1)]
-    public void A_sync_takes_two_round_trips_if_its_member_and_the_leader_are_not_a_quorum(int members, int observers) =>
+    public void A_sync_at_a_follower_takes_two_round_trips_if_follower_and_leader_are_not_a_quorum(int members, int observers) =>
         Assert.InRange(LongestSync(new(new int[members], observers), follower: 4, other: 1), 300, 311);
 
     [Fact]
-    public void Confirmation_rounds_for_an_observer_do_not_delay_a_sync_at_a_voter() =>
+    public void ReadIndex_rounds_for_an_observers_pings_do_not_delay_a_sync_at_a_voter() =>
         Assert.InRange(LongestSync(new(new int[4], observers: 1), follower: 1, other: 4), 150, 156);
 
     /// <summary>
@@ -51,7 +51,7 @@ public class FarZoneTests
 
     [Theory]
     [InlineData(0), InlineData(1), InlineData(3)]
-    public void CloseSession_is_answered_even_if_the_leader_rejects_a_touch_before_the_close_is_replicated(int writesBefore)
+    public void CloseSession_is_answered_even_if_the_follower_hears_that_the_session_is_gone_before_applying_the_close(int writesBefore)
     {
         var (zones, replies) = (LedBy(1), new List<string>());
         zones.World.Connect("closer", 3);
@@ -77,7 +77,7 @@ public class FarZoneTests
     }
 
     [Fact]
-    public void The_response_to_a_later_touch_report_does_not_confirm_a_lost_report()
+    public void A_ping_whose_touch_report_was_lost_gets_no_pong_until_the_report_is_resent()
     {
         var zones = LedBy(1);
         var (answers, reports) = (new List<string>(), 0);
@@ -107,7 +107,7 @@ public class FarZoneTests
     }
 
     [Fact]
-    public void The_leader_survives_a_slow_snapshot_transfer_to_a_member_that_its_majority_needs()
+    public void The_leader_stays_in_office_during_a_slow_snapshot_transfer_to_a_follower_needed_for_quorum()
     {
         var zones = WithFarMemberBehind(megabytes: 6);
         zones.BytesPerSecond = 1_000_000;
@@ -121,7 +121,7 @@ public class FarZoneTests
     [InlineData(PeerKind.SnapshotChunk, 60)]
     [InlineData(PeerKind.SnapshotResponse, null)]
     [InlineData(PeerKind.SnapshotResponse, 200)]
-    internal void A_snapshot_arrives_although_frames_are_lost_or_overtaken(PeerKind affected, int? milliseconds)
+    internal void A_snapshot_transfer_completes_despite_lost_or_reordered_frames(PeerKind affected, int? milliseconds)
     {
         var (zones, frames, bytes) = (WithFarMemberBehind(megabytes: 4), 0, 0);
         zones.Fate = (flight, kind) =>

@@ -27,7 +27,7 @@ public class ForgedFrameTests
 
     [Theory]
     [MemberData(nameof(Commands))]
-    public void An_invalid_command_stops_no_member(byte kind, OpCode op, uint attachment, int body)
+    public void An_invalid_command_forwarded_to_the_leader_crashes_no_member(byte kind, OpCode op, uint attachment, int body)
     {
         using var trio = new MemoryTrio();
         var (leader, forger) = (trio.Leader, trio.Follower);
@@ -60,7 +60,7 @@ public class ForgedFrameTests
     /// <summary>Sends frames of all kinds with random content between all members.</summary>
     [Theory]
     [InlineData(1), InlineData(2), InlineData(3), InlineData(4)]
-    public void Random_frames_stop_no_member(int seed)
+    public void Random_peer_frames_crash_no_member_and_the_cluster_still_accepts_writes(int seed)
     {
         using var trio = new MemoryTrio();
         var client = trio.Connect(trio.Leader);

@@ -18,7 +18,7 @@ public class PriorityTests
     [InlineData(new[] { 1, 0, 0, 2, 0 }, new[] { 4 })]
     [InlineData(new[] { 2, 2, 2 }, new int[0])]
     [InlineData(new[] { 0, 1, 2 }, new int[0])]
-    public void The_leadership_goes_to_the_highest_priority_in_one_step_and_stays(int[] priorities, int[] leaders)
+    public void Leadership_moves_directly_to_the_highest_priority_member_and_stays_there(int[] priorities, int[] leaders)
     {
         var zones = new Zones(priorities);
         zones.Run(4 * Second);
@@ -30,7 +30,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void All_writes_succeed_during_a_hand_over()
+    public void All_writes_succeed_during_a_transfer_of_leadership_to_a_higher_priority_member()
     {
         var (zones, written) = (new Zones([1, 0, 0]), 0);
         zones.World.Connect("writer", 2);
@@ -46,7 +46,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void The_priority_of_an_observer_counts_when_it_has_become_a_voter()
+    public void A_high_priority_observer_becomes_leader_only_after_it_is_promoted_to_voter()
     {
         var zones = new Zones([0, 0, 0, 1], observers: 1, new() { ReconfigEnabled = true, SkipAcl = true });
         zones.World.Connect("operator", 3);
@@ -62,7 +62,7 @@ public class PriorityTests
     [InlineData("pauses")]
     [InlineData("link to the leader")]
     [InlineData("link to a voter")]
-    public void A_member_gets_the_leadership_only_after_its_fault_has_ended(string fault)
+    public void A_high_priority_member_becomes_leader_only_after_it_has_recovered_from_a_fault(string fault)
     {
         var zones = new Zones([1, 0, 0]);
         var (world, isFaulty) = (zones.World, true);
@@ -91,7 +91,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void A_member_under_repair_gets_the_leadership_when_it_is_repaired()
+    public void A_high_priority_member_with_a_corrupt_log_becomes_leader_only_after_its_log_is_repaired()
     {
         var zones = new Zones([1, 0, 0]);
         zones.World.Connect("writer", 3);
@@ -110,7 +110,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void A_voter_that_is_down_prevents_no_hand_over()
+    public void Leadership_moves_to_the_next_highest_priority_if_the_highest_priority_voter_is_down()
     {
         var zones = new Zones([1, 2, 0]);
         zones.World.End(2, keeps: null);
@@ -119,7 +119,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void Leadership_transfers_to_a_member_that_cannot_win_back_off()
+    public void Leaders_back_off_from_transferring_leadership_to_a_member_that_cannot_win_the_election()
     {
         var zones = new Zones([1, 0, 0])
         {
@@ -132,7 +132,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void Leadership_transfers_to_a_member_that_crashes_as_leader_back_off()
+    public void Leaders_back_off_from_transferring_leadership_to_a_member_that_crashes_whenever_it_leads()
     {
         var zones = new Zones([1, 0, 0]);
         for (var end = zones.World.Now + 200 * Second; zones.World.Now < end; zones.Run(Second))
@@ -183,7 +183,7 @@ public class PriorityTests
     }
 
     [Fact]
-    public void A_leader_that_stops_hands_over_by_priority_and_does_not_get_the_leadership_back()
+    public void A_leader_that_shuts_down_transfers_leadership_to_the_next_priority_and_does_not_get_it_back()
     {
         var zones = new Zones([3, 0, 1]);
         zones.Until(() => zones.Leader == 1);

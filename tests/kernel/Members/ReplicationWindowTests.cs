@@ -53,7 +53,7 @@ public class ReplicationWindowTests
     /// </summary>
     [Theory]
     [InlineData(1_000_000), InlineData(100_000)]
-    public void A_far_link_with_high_bandwidth_stays_fast(int entryBytes)
+    public void Replication_over_a_high_latency_high_bandwidth_link_reaches_full_speed(int entryBytes)
     {
         var zones = Start(new() { LogRingBytes = 64 << 20 });
         Assert.InRange(Replicate(zones, megabytes: 24, entryBytes).TotalSeconds, 0.4, 1.3);
@@ -61,7 +61,7 @@ public class ReplicationWindowTests
     }
 
     [Fact]
-    public void The_window_grows_again_after_the_round_trip_time_jumps_under_load()
+    public void The_replication_window_returns_to_its_maximum_after_the_round_trip_time_jumps_under_load()
     {
         var limits = new Limits();
         var (window, now) = (new ReplicationWindow(new(), limits), Instant.Origin);

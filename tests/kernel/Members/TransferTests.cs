@@ -44,7 +44,7 @@ public class TransferTests
     [Theory]
     [InlineData(null, "2")]
     [InlineData("server.2=member-2:2888:3888:observer;2181", null)]
-    public void A_leader_that_becomes_the_only_voter_accepts_writes_again(string? joining, string? leaving)
+    public void A_leader_that_becomes_the_only_voter_during_a_transfer_accepts_writes_again(string? joining, string? leaving)
     {
         var world = Transferring(World(voters: 2), joining, leaving, OperatorRequest.TransferLeadership);
         world.Settle();
@@ -56,7 +56,7 @@ public class TransferTests
     }
 
     [Fact]
-    public void A_leader_that_becomes_the_only_voter_while_it_stops_can_stop()
+    public void A_leader_that_becomes_the_only_voter_during_its_shutdown_completes_the_shutdown()
     {
         var world = Transferring(World(voters: 2), joining: null, leaving: "2", OperatorRequest.Stop);
         world.Settle();
@@ -64,7 +64,7 @@ public class TransferTests
     }
 
     [Fact]
-    public void A_follower_that_becomes_the_only_member_stops_without_an_election()
+    public void A_follower_that_becomes_the_only_member_shuts_down_without_waiting_for_an_election()
     {
         var world = World(voters: 2);
         world.Elect(1);
@@ -81,7 +81,7 @@ public class TransferTests
     }
 
     [Fact]
-    public void A_member_that_is_about_to_lose_its_vote_is_not_chosen_as_successor()
+    public void Leadership_is_not_transferred_to_a_member_that_is_being_removed()
     {
         var world = Transferring(World(voters: 3), joining: null, leaving: "2", OperatorRequest.TransferLeadership);
         world.Settle();

@@ -18,7 +18,7 @@ public class DeadlinesTests
     });
 
     [Fact]
-    public void Timers_fire_in_the_order_of_instant_and_owner()
+    public void Timers_fire_in_deadline_order_with_ties_broken_by_owner_id()
     {
         var operation = Gen.Select(Gen.Int[0, 9], Gen.Int[0, Owners - 1], Gen.Long[0, 20]);
         operation.Array[1, 200].Sample(operations =>

@@ -13,7 +13,7 @@ public class PrimitivesTests
     }
 
     [Fact]
-    public void A_byte_queue_that_is_never_empty_reuses_its_buffer()
+    public void A_byte_queue_reuses_its_buffer_even_if_it_never_drains_completely()
     {
         var queue = new ByteQueue();
         for (var i = 0; i < 1000; i++)

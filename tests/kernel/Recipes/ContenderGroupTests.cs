@@ -18,12 +18,12 @@ public sealed class ContenderGroupTests
         Run(() => [.. Enumerable.Repeat(LockMode.Semaphore(2), 5)], static acting => acting.Count(static acts => acts) <= 2);
 
     [Fact]
-    public void Writers_exclude_all_others_and_readers_only_writers() => Run(
+    public void A_write_lock_is_never_held_together_with_another_read_or_write_lock() => Run(
         () => [LockMode.Read(), LockMode.Write(), LockMode.Read(), LockMode.Write(), LockMode.Read()],
         static acting => !(acting[1] && acting[3]) && !((acting[1] || acting[3]) && (acting[0] || acting[2] || acting[4])));
 
     [Fact]
-    public void Deleted_znodes_of_contenders_are_created_again()
+    public void Every_contender_eventually_gets_the_lock_even_if_lock_znodes_are_deleted_externally()
     {
         for (var seed = 1ul; seed <= Seeds; seed++)
         {
@@ -40,7 +40,7 @@ public sealed class ContenderGroupTests
     /// share one, some give up waiting, and some have their znodes deleted.
     /// </summary>
     [Fact]
-    public void Contenders_that_skip_listing_the_queue_overtake_nobody_and_all_get_their_turn()
+    public void Contenders_that_skip_getChildren_still_get_the_lock_in_order_and_never_starve()
     {
         LockMode[] kinds = [LockMode.Lock(), LockMode.Lock(), LockMode.Write(), LockMode.Read(), LockMode.Semaphore(2)];
         var mode = Gen.Int[0, kinds.Length - 1].Select(kind => kinds[kind]);

@@ -11,7 +11,7 @@ namespace Quorate.Tests.Recipes;
 public sealed class ContenderTableTests
 {
     [Fact]
-    public void The_table_finds_the_same_due_contenders_as_a_linear_scan() =>
+    public void The_contender_table_finds_the_same_expired_deadlines_as_a_linear_scan() =>
         Gen.Select(Gen.Select(Gen.Int[0, 4], Gen.Int[101, 109]).Array[1, 20], Gen.Int[100, 110], Gen.Int[100, 110])
             .Sample(static (plans, now, fence) =>
             {
@@ -36,7 +36,7 @@ public sealed class ContenderTableTests
             });
 
     [Fact]
-    public void An_event_reaches_only_the_living_watchers_of_its_path_and_each_once()
+    public void A_watch_event_is_delivered_once_to_each_unfinished_contender_that_watches_its_path()
     {
         var table = new ContenderTable<Contender>();
         ScriptedContender[] all = [Leading(), Waiting(), Waiting(), Waiting()];

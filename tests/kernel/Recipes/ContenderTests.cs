@@ -9,7 +9,7 @@ namespace Quorate.Tests.Recipes;
 public sealed class ContenderTests
 {
     [Fact]
-    public void A_single_contender_wins_and_its_token_is_the_czxid_of_its_znode()
+    public void A_lone_contender_acquires_the_lock_with_its_znodes_czxid_as_the_fencing_token()
     {
         var scripted = new ScriptedContender();
         Assert.Equal("Create /q/~lock-", scripted.TakeOutput());
@@ -22,7 +22,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void The_guard_checks_the_winning_znode_at_any_version_and_outlives_the_contender()
+    public void A_locks_guard_checks_that_the_holders_znode_exists_and_can_be_encoded_after_the_lock_is_lost()
     {
         var scripted = new ScriptedContender();
         Assert.Null(scripted.Contender.Guard);
@@ -40,7 +40,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void Missing_parents_are_created_as_containers()
+    public void Missing_parents_of_a_lock_znode_are_created_as_containers()
     {
         var scripted = new ScriptedContender(path: "/a/b/c");
         scripted.TakeOutput();
@@ -50,7 +50,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_path_that_cannot_be_created_is_reported_with_the_first_error()
+    public void If_the_lock_path_cannot_be_created_the_attempt_fails_with_the_first_error()
     {
         var scripted = new ScriptedContender(path: "/a/b");
         scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput();
@@ -83,7 +83,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void The_children_are_listed_again_if_the_queue_has_changed_in_the_meantime()
+    public void A_contender_repeats_getChildren_if_a_watch_event_arrives_while_it_is_in_flight()
     {
         var scripted = new ScriptedContender();
         scripted.Created("~lock-0000000003").Read(0x77).Listed("other-lock-0000000002", "~lock-0000000003").TakeOutput();
@@ -97,7 +97,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_znode_whose_create_was_not_answered_is_found_by_its_name()
+    public void After_losing_the_create_reply_a_contender_finds_its_znode_by_its_unique_name_prefix()
     {
         var scripted = new ScriptedContender();
         scripted.TakeOutput();
@@ -108,7 +108,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_failed_create_is_repeated()
+    public void A_contender_retries_its_create_once_it_knows_that_the_lost_request_had_no_effect()
     {
         var scripted = new ScriptedContender();
         scripted.Break().Become(SessionState.Connected).Answer(OpCode.Sync).TakeOutput();
@@ -121,7 +121,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_znode_of_another_session_is_not_adopted_despite_its_name()
+    public void A_contender_does_not_adopt_a_znode_that_has_its_name_but_belongs_to_another_session()
     {
         var scripted = new ScriptedContender();
         scripted.Created("~lock-0000000003").Listed("~lock-0000000003").TakeOutput();
@@ -153,7 +153,7 @@ public sealed class ContenderTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void After_the_sequence_counter_overflows_the_first_of_many_contenders_needs_few_listings(int permits)
+    public void After_the_sequence_counter_overflows_the_first_of_many_contenders_needs_few_getChildren_calls(int permits)
     {
         var marker = $"of{permits}-lease-2147483647";
         string[] queue = [$"~{marker}", .. Enumerable.Range(0, 500).Select(i => $"later{i}-{marker}")];
@@ -178,7 +178,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_deleted_znode_is_created_again_at_the_end_of_the_queue()
+    public void A_waiting_contender_whose_znode_is_deleted_rejoins_at_the_end_of_the_queue()
     {
         var scripted = ScriptedContender.Waiting();
         Assert.Equal("Create /q/~lock-", scripted.Event("~lock-0000000003").TakeOutput());
@@ -207,7 +207,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_lost_connection_does_not_end_the_lease()
+    public void A_holder_keeps_its_lock_if_it_reconnects_before_its_lease_runs_out()
     {
         var scripted = ScriptedContender.Leading();
         scripted.Break().Advance(9.9);
@@ -219,7 +219,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void Reaching_the_fence_ends_the_lease_before_anything_is_sent()
+    public void A_holder_whose_lease_runs_out_reports_the_loss_before_deleting_its_znode()
     {
         var scripted = ScriptedContender.Leading();
         scripted.Break();
@@ -232,7 +232,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_released_lease_has_ended_when_the_delete_is_sent()
+    public void Releasing_a_lock_ends_the_lease_before_the_delete_request_is_sent()
     {
         var scripted = ScriptedContender.Leading();
         Assert.Equal("Ended Released; Delete /q/~lock-0000000003", scripted.Leave().TakeOutput());
@@ -264,7 +264,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_release_before_the_create_is_answered_deletes_the_znode()
+    public void Cancelling_a_lock_attempt_during_its_create_deletes_the_znode_when_the_reply_arrives()
     {
         var scripted = new ScriptedContender();
         scripted.TakeOutput();
@@ -273,7 +273,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_release_after_an_unanswered_create_looks_for_the_znode()
+    public void A_cancelled_contender_whose_create_reply_was_lost_searches_for_its_znode_and_deletes_it()
     {
         var scripted = new ScriptedContender();
         scripted.Leave().TakeOutput();
@@ -287,7 +287,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void Throttled_requests_do_not_cost_the_place_in_the_queue()
+    public void A_contender_retries_throttled_requests_without_losing_its_place_in_the_queue()
     {
         var scripted = new ScriptedContender();
         scripted.TakeOutput();
@@ -327,7 +327,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void An_ancestor_that_is_deleted_between_two_creates_is_created_again()
+    public void An_ancestor_of_the_lock_path_is_recreated_if_it_is_deleted_while_the_path_is_being_created()
     {
         var scripted = new ScriptedContender(path: "/a/b");
         scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput();
@@ -336,7 +336,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void The_search_for_a_lost_create_retries_a_throttled_listing_without_another_sync()
+    public void After_a_lost_create_reply_a_throttled_getChildren_is_retried_without_repeating_the_sync()
     {
         var scripted = new ScriptedContender().Break().Become(SessionState.Connected);
         scripted.Done(OpCode.GetChildren, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).Answer(OpCode.Sync).TakeOutput();
@@ -344,7 +344,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void The_search_for_a_lost_create_restarts_if_its_sync_was_throttled()
+    public void After_a_lost_create_reply_both_sync_and_getChildren_are_retried_if_the_sync_was_throttled()
     {
         var scripted = new ScriptedContender().Break().Become(SessionState.Connected);
         scripted.Done(OpCode.Sync, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).TakeOutput();
@@ -378,7 +378,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void After_the_fence_a_lock_is_acquired_only_when_the_session_is_known_to_live()
+    public void A_waiter_whose_session_may_have_expired_acquires_the_lock_only_after_confirming_it_is_alive()
     {
         var scripted = ScriptedContender.Waiting();
         scripted.Event("other-lock-0000000002").Advance(10).TakeOutput();
@@ -394,7 +394,7 @@ public sealed class ContenderTests
     [InlineData(SessionState.Expired)]
     [InlineData(SessionState.Closed)]
     [InlineData(SessionState.AuthFailed)]
-    public void The_end_of_the_session_ends_everything_without_a_request(SessionState state)
+    public void When_its_session_ends_a_contender_finishes_without_sending_any_request(SessionState state)
     {
         Assert.Equal("Ended SessionOver; Left", ScriptedContender.Leading().Become(state).TakeOutput());
         Assert.Equal("Ended SessionOver; Left", ScriptedContender.Waiting().Become(state).TakeOutput());
@@ -404,7 +404,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_refusal_ends_the_wait_and_says_why()
+    public void A_server_error_fails_the_lock_attempt_with_that_error_code()
     {
         var scripted = new ScriptedContender();
         scripted.TakeOutput();

@@ -14,7 +14,7 @@ public sealed class LocalQueueTests
     private const string Own = "~lock-0000000004";
 
     [Fact]
-    public void The_successor_of_a_local_holder_checks_its_own_znode_instead_of_listing_the_queue()
+    public void A_waiter_behind_a_holder_in_the_same_session_acquires_the_lock_without_getChildren()
     {
         var (next, ahead) = Behind(ScriptedContender.Leading());
         next.Read(0x77).TakeOutput();
@@ -23,7 +23,7 @@ public sealed class LocalQueueTests
     }
 
     [Fact]
-    public void A_successor_whose_znode_was_deleted_with_that_of_the_holder_joins_again()
+    public void A_waiter_whose_znode_was_deleted_together_with_the_holders_rejoins_the_queue()
     {
         var (next, ahead) = Behind(ScriptedContender.Leading());
         next.Read(0x77).Event(ahead).TakeOutput();
@@ -31,7 +31,7 @@ public sealed class LocalQueueTests
     }
 
     [Fact]
-    public void The_successor_of_a_waiter_that_gives_up_lists_the_queue()
+    public void A_waiter_calls_getChildren_if_its_predecessor_gives_up_without_having_held_the_lock()
     {
         var (next, ahead) = Behind(ScriptedContender.Waiting());
         Assert.Equal("GetChildren /q", next.Read(0x77).Event(ahead).TakeOutput());
@@ -42,14 +42,14 @@ public sealed class LocalQueueTests
     /// restarts the numbering, so the preceding number may now belong to another client.
     /// </summary>
     [Fact]
-    public void A_successor_lists_the_queue_if_it_never_saw_the_holder_coexist_with_its_own_znode()
+    public void A_waiter_calls_getChildren_unless_it_saw_the_holders_znode_after_creating_its_own()
     {
         var (next, ahead) = Behind(ScriptedContender.Leading());
         Assert.Equal("GetChildren /q", next.Event(ahead).TakeOutput());
     }
 
     [Fact]
-    public void A_lock_attempt_without_waiting_fails_only_after_a_server_confirms_the_holder()
+    public void A_non_blocking_lock_attempt_fails_only_after_the_server_confirms_that_the_lock_is_held()
     {
         var (next, _) = Behind(ScriptedContender.Leading(), waitUntil: ScriptedContender.At(100));
         Assert.Equal($"Ended TimedOut; Delete /q/{Own}", next.Read(0x77).TakeOutput());

@@ -27,7 +27,7 @@ public sealed class LockModeTests
     [InlineData("Read", LeaseLayout.Kazoo, "~__rlock__", "a__lock__0000000001", true)]
     [InlineData("Read", LeaseLayout.Kazoo, "~__rlock__", "a__rlock__0000000001", false)]
     [InlineData("Write", LeaseLayout.Kazoo, "~__lock__", "a__rlock__0000000001", true)]
-    public void A_contender_waits_for_predecessors_with_an_excluding_mode(
+    public void A_contender_waits_only_for_earlier_znodes_with_a_conflicting_lock_mode(
         string kind, LeaseLayout layout, string own, string other, bool waits)
     {
         var mode = kind switch
@@ -45,7 +45,7 @@ public sealed class LockModeTests
     }
 
     [Fact]
-    public void A_semaphore_admits_its_number_of_holders_and_the_others_watch_as_many_predecessors()
+    public void A_semaphore_with_N_permits_admits_N_holders_and_each_waiter_watches_N_predecessors()
     {
         var scripted = new ScriptedContender(LockMode.Semaphore(2));
         scripted.Created("~of2-lease-0000000005").Read(0x77).TakeOutput();
@@ -63,5 +63,5 @@ public sealed class LockModeTests
     }
 
     [Fact]
-    public void A_semaphore_needs_a_permit() => Assert.Throws<ArgumentOutOfRangeException>(() => LockMode.Semaphore(0));
+    public void A_semaphore_needs_at_least_one_permit() => Assert.Throws<ArgumentOutOfRangeException>(() => LockMode.Semaphore(0));
 }

@@ -15,7 +15,7 @@ public sealed class NewPathTests
     private readonly ContenderTable<Contender> _table = new();
 
     [Fact]
-    public void A_lock_per_order_creates_its_path_and_its_znode_in_one_round_trip()
+    public void Successive_locks_on_new_paths_create_the_parent_and_the_lock_znode_in_one_round_trip()
     {
         JoinNewPath("/orders/1", ErrorCode.NodeExists, ErrorCode.Ok);
         for (var order = 2; order < 6; order++)
@@ -29,7 +29,7 @@ public sealed class NewPathTests
     [Theory]
     [InlineData("/orders/2/lock", "CreateContainer /orders/2; CreateContainer /orders/2/lock; Create /orders/2/lock/~lock-")]
     [InlineData("/short", "CreateContainer /short; Create /short/~lock-")]
-    public void The_guess_covers_as_many_parents_as_the_previous_lock_created(string path, string requests)
+    public void A_lock_speculatively_creates_as_many_parents_as_the_previous_lock_needed(string path, string requests)
     {
         JoinNewPath("/orders/1/lock", ErrorCode.NodeExists, ErrorCode.Ok, ErrorCode.Ok);
         Assert.Equal(requests, Start(path).TakeOutput());
@@ -39,7 +39,7 @@ public sealed class NewPathTests
     [InlineData(ErrorCode.NodeExists)]
     [InlineData(ErrorCode.NoAuth)]
     [InlineData(ErrorCode.ThrottledOp)]
-    public void A_wrong_guess_does_not_delay_the_lock_and_two_in_a_row_stop_the_guessing(ErrorCode error)
+    public void Speculative_parent_creation_never_delays_a_lock_and_stops_after_two_failures_in_a_row(ErrorCode error)
     {
         JoinNewPath("/new", ErrorCode.Ok);
         foreach (var path in (string[])["/a", "/b"])
@@ -50,7 +50,7 @@ public sealed class NewPathTests
     }
 
     [Fact]
-    public void Locks_on_new_paths_keep_the_guess_when_they_alternate_with_existing_paths()
+    public void Speculative_parent_creation_continues_when_new_and_existing_lock_paths_alternate()
     {
         JoinNewPath("/new", ErrorCode.Ok);
         for (var i = 0; i < 3; i++)
@@ -61,7 +61,7 @@ public sealed class NewPathTests
     }
 
     [Fact]
-    public void Further_contenders_on_a_path_neither_use_the_guess_nor_change_it()
+    public void Additional_contenders_for_the_same_lock_neither_use_nor_disable_speculative_parent_creation()
     {
         JoinNewPath("/new", ErrorCode.Ok);
         for (var i = 0; i < 3; i++)
@@ -70,7 +70,7 @@ public sealed class NewPathTests
     }
 
     [Fact]
-    public void All_parents_are_created_if_more_are_missing_than_guessed()
+    public void All_parents_of_a_lock_are_created_if_speculative_creation_covered_too_few()
     {
         JoinNewPath("/new", ErrorCode.Ok);
         var next = Start("/a/b");
@@ -80,7 +80,7 @@ public sealed class NewPathTests
     }
 
     [Fact]
-    public void A_throttled_create_is_retried_without_the_guess()
+    public void A_throttled_lock_create_is_retried_without_speculatively_creating_its_parents_again()
     {
         JoinNewPath("/new", ErrorCode.Ok);
         var next = Start("/a");

@@ -112,7 +112,7 @@ public class RegistrationTests
     }
 
     [Fact]
-    public void The_znode_of_an_earlier_session_is_replaced()
+    public void A_registration_replaces_a_znode_with_the_same_data_left_by_an_earlier_session()
     {
         var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
         node.Put(Former, Words, version: 3);
@@ -121,7 +121,7 @@ public class RegistrationTests
     }
 
     [Fact]
-    public void The_znode_of_another_owner_is_waited_for()
+    public void A_registration_waits_until_another_sessions_znode_with_different_data_is_deleted()
     {
         var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
         node.Put(Former, Others);
@@ -133,7 +133,7 @@ public class RegistrationTests
     }
 
     [Fact]
-    public void A_deleted_znode_is_created_again_but_not_while_another_instance_has_it()
+    public void A_registration_recreates_its_deleted_znode_but_does_not_take_it_back_from_another_session()
     {
         var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
         Run(registration, node);
@@ -161,7 +161,7 @@ public class RegistrationTests
     }
 
     [Fact]
-    public void After_any_events_the_znode_has_the_latest_data_and_a_pending_update_is_written_before_the_release() =>
+    public void A_registration_writes_its_latest_data_despite_random_faults_and_before_it_is_released() =>
         Gen.Int[-2, 9].Where(static what => what is not (1 or 2)).Array[0, 40].Sample(events =>
         {
             var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
@@ -192,7 +192,7 @@ public class RegistrationTests
     }
 
     [Fact]
-    public void A_refusal_is_remembered()
+    public void A_registration_whose_create_is_denied_reports_the_error_and_does_not_retry()
     {
         var registration = new Registration(Ours, Words);
         registration.Answered(RequestOutcome.Answered, ErrorCode.NoNode, default, []);
@@ -207,7 +207,7 @@ public class RegistrationTests
     /// whether it owns the znode, and releasing it must delete the znode.
     /// </summary>
     [Fact]
-    public void After_any_events_the_registration_knows_its_true_state() =>
+    public void A_registration_reports_correctly_whether_it_owns_its_znode_after_random_faults() =>
         Gen.Int[0, 9].Array[0, 40].Sample(events =>
         {
             var (node, registration) = (new OneZnode(), new Registration(Ours, Words));

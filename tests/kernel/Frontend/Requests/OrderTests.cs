@@ -16,7 +16,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void Reads_between_writes_keep_their_place_when_one_slow_flush_commits_all_writes()
+    public void Pipelined_reads_see_no_later_writes_even_when_one_slow_flush_commits_all_the_writes()
     {
         var world = SoloWorld.Serving();
         var (client, other) = (world.Client(), world.Client());
@@ -48,7 +48,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void A_close_behind_reads_answers_them_first()
+    public void Reads_sent_before_closeSession_are_answered_before_the_session_closes()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -59,7 +59,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void An_expiry_does_not_overtake_an_earlier_read()
+    public void A_read_received_before_its_sessions_expiry_is_applied_is_still_answered()
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
@@ -77,7 +77,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void A_request_in_the_batch_in_which_its_session_is_due_keeps_it_open()
+    public void A_request_that_arrives_in_the_same_batch_as_the_session_timeout_prevents_expiry()
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
@@ -130,7 +130,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void Watch_requests_take_effect_in_the_order_of_reads()
+    public void Pipelined_requests_that_add_check_and_remove_watches_take_effect_in_order()
     {
         var client = SoloWorld.Serving().Client();
         client.Create("/a", "0").SendAll().Take();
@@ -172,7 +172,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void A_well_formed_reconfig_that_is_refused_takes_a_zxid()
+    public void A_well_formed_reconfig_consumes_a_zxid_even_if_it_is_rejected()
     {
         var world = SoloWorld.Serving(new() { ReconfigEnabled = true });
         var client = world.Client();

@@ -50,7 +50,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void A_read_behind_a_write_waits_for_it()
+    public void A_read_waits_until_the_preceding_write_of_its_connection_is_applied()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.Exists, "/a"));
@@ -60,7 +60,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void A_write_behind_an_unanswered_sync_is_not_proposed()
+    public void A_write_is_not_proposed_until_the_preceding_sync_is_answered()
     {
         var client = _world.Client();
         client.Send(
@@ -104,7 +104,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void A_client_that_has_asked_for_confirmed_pongs_does_not_wait_for_them()
+    public void Requests_after_a_ping_do_not_wait_for_the_pong_if_the_client_negotiated_confirmed_pongs()
     {
         var client = _world.Open();
         client.Send(RequestFrames.Connect(version: ProtocolVersion.ConfirmedPongs));
@@ -148,7 +148,7 @@ public class PipelineTests
     [InlineData(108)]
     [InlineData(-1)]
     [InlineData(-10)]
-    public void An_unknown_request_is_refused_in_order_and_ends_the_connection(int op)
+    public void An_unknown_opcode_is_rejected_after_earlier_replies_and_closes_the_connection(int op)
     {
         var client = _world.Client();
         client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Request(2, (OpCode)op, _ => { }), RequestFrames.Create(3, "/b"));
@@ -177,7 +177,7 @@ public class PipelineTests
     [InlineData(OpCode.SetWatches)]
     [InlineData(OpCode.SetWatches2)]
     [InlineData(OpCode.Reconfig)]
-    public void A_truncated_read_is_refused_without_a_zxid(OpCode op)
+    public void A_truncated_read_request_is_rejected_without_consuming_a_zxid(OpCode op)
     {
         var client = _world.Client();
         var zxid = _world.Machine.Zxid;
@@ -366,7 +366,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void A_session_that_is_about_to_close_gets_no_pong()
+    public void A_session_that_the_leader_has_decided_to_expire_gets_no_pong()
     {
         var client = _world.Client();
         _world.Wait(9000);
@@ -397,7 +397,7 @@ public class PipelineTests
     }
 
     [Fact]
-    public void A_closed_connection_costs_nothing_and_gets_no_replies()
+    public void Closing_a_connection_discards_its_pending_requests_but_keeps_its_session()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.GetData, "/a", watch: true), RequestFrames.Ping,

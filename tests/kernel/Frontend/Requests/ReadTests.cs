@@ -34,7 +34,7 @@ public class ReadTests
     }
 
     [Fact]
-    public void Null_and_empty_data_differ()
+    public void GetData_distinguishes_null_data_from_empty_data()
     {
         _owner.Call(RequestFrames.Request(1, OpCode.Create, w =>
         {
@@ -63,7 +63,7 @@ public class ReadTests
     [InlineData("/", 9)]
     [InlineData("/a", 3)]
     [InlineData("/a/x", 0)]
-    public void All_children_are_counted_at_any_depth(string path, int number)
+    public void GetAllChildrenNumber_counts_descendants_at_every_depth(string path, int number)
     {
         var body = _client.Call(RequestFrames.Path(1, OpCode.GetAllChildrenNumber, path)).Body;
         Assert.Equal(number, new JuteReader(body).Int());
@@ -88,7 +88,7 @@ public class ReadTests
     [InlineData(OpCode.GetData)]
     [InlineData(OpCode.GetChildren)]
     [InlineData(OpCode.GetChildren2)]
-    public void A_refused_read_reveals_nothing_and_sets_no_watch(OpCode op)
+    public void A_read_denied_by_the_ACL_returns_no_data_and_sets_no_watch(OpCode op)
     {
         var reply = _client.Call(RequestFrames.Read(1, op, "/closed", watch: true));
         Assert.Equal((ErrorCode.NoAuth, 0), (reply.Error, reply.Body.Length));
@@ -104,7 +104,7 @@ public class ReadTests
     [InlineData(OpCode.GetAllChildrenNumber, ErrorCode.MarshallingError)]
     [InlineData(OpCode.Sync, ErrorCode.Ok)]
     [InlineData(OpCode.GetEphemerals, ErrorCode.Ok)]
-    public void A_null_path_is_malformed_except_where_paths_are_ignored(OpCode op, ErrorCode error) =>
+    public void A_null_path_is_a_marshalling_error_except_in_sync_and_getEphemerals(OpCode op, ErrorCode error) =>
         Assert.Equal(error, _client.Call(RequestFrames.Request(1, op, w =>
         {
             w.Null();
@@ -112,14 +112,14 @@ public class ReadTests
         })).Error);
 
     [Fact]
-    public void Hashes_in_an_access_list_are_shown_only_with_the_admin_permission()
+    public void GetAcl_masks_password_hashes_unless_the_caller_has_the_admin_permission()
     {
         Assert.Equal(["digest " + Bob, "world anyone"], AclOf(_owner, "/open"));
         Assert.Equal(["digest bob:x", "world anyone"], AclOf(_client, "/open"));
     }
 
     [Fact]
-    public void Without_access_control_everything_is_readable()
+    public void With_SkipAcl_any_client_can_read_a_protected_znode()
     {
         var world = new FrontWorld(new() { SkipAcl = true });
         var client = world.Client();
@@ -134,7 +134,7 @@ public class ReadTests
     [InlineData("/a/e", 2)]
     [InlineData("/a/e1", 1)]
     [InlineData("a", 0)]
-    public void GetEphemerals_lists_those_of_the_callers_session_below_a_prefix(string prefix, int count)
+    public void GetEphemerals_lists_only_the_callers_ephemeral_znodes_that_match_the_prefix(string prefix, int count)
     {
         foreach (var path in (string[])["/a/e1", "/a/e2", "/f"])
             _client.Call(RequestFrames.Create(1, path, flags: 1));
@@ -165,7 +165,7 @@ public class ReadTests
 
     /// <summary>Listing a hundred znodes with 1 MB names once crashed a server by running it out of memory.</summary>
     [Fact]
-    public void A_list_of_names_beyond_the_limit_fails()
+    public void GetChildren_fails_if_the_child_names_exceed_the_reply_size_limit()
     {
         var client = new FrontWorld(limits: new() { ListBytes = 100 }).Client();
         client.Call(RequestFrames.Create(1, "/a", ""));
@@ -182,7 +182,7 @@ public class ReadTests
 
     /// <summary>Without a limit, a small request that reads the same large znode many times would produce a huge reply.</summary>
     [Fact]
-    public void A_multiRead_has_a_reply_of_limited_size_and_further_reads_fail()
+    public void The_remaining_reads_of_a_multiRead_fail_once_its_reply_reaches_the_size_limit()
     {
         var client = new FrontWorld(limits: new() { MultiReadBytes = 1000 }).Client();
         client.Call(RequestFrames.Create(1, "/big", new string('d', 400)));
@@ -208,7 +208,7 @@ public class ReadTests
     [InlineData(ErrorCode.MarshallingError, 9, OpCode.Delete)]
     [InlineData(ErrorCode.MarshallingError, 0, OpCode.Exists)]
     [InlineData(ErrorCode.MarshallingError, 0, OpCode.GetData, OpCode.Delete)]
-    public void A_multiRead_with_other_operations_is_malformed(ErrorCode error, int bodyLength, params OpCode[] ops)
+    public void A_multiRead_with_an_unsupported_operation_is_malformed(ErrorCode error, int bodyLength, params OpCode[] ops)
     {
         var reply = _client.Call(MultiRead([.. ops.Select(op => (op, "/a"))]));
         Assert.Equal((error, bodyLength), (reply.Error, reply.Body.Length));

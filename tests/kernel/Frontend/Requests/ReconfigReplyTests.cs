@@ -27,7 +27,7 @@ public class ReconfigReplyTests
     });
 
     [Fact]
-    public void The_reply_is_sent_when_the_final_membership_is_applied()
+    public void A_reconfig_is_answered_only_when_its_final_membership_entry_is_applied()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Read(1, OpCode.GetData, "/zookeeper/config", watch: true));
@@ -45,7 +45,7 @@ public class ReconfigReplyTests
     }
 
     [Fact]
-    public void The_reply_has_no_older_zxid_than_earlier_replies()
+    public void A_reconfig_reply_does_not_carry_a_lower_zxid_than_earlier_replies()
     {
         var (client, other) = (_world.Client(), _world.Client());
         client.Send(Reconfig(1));
@@ -62,7 +62,7 @@ public class ReconfigReplyTests
     }
 
     [Fact]
-    public void Requests_behind_a_reconfig_are_not_proposed_before_it_is_answered()
+    public void Requests_after_a_reconfig_are_not_proposed_until_the_reconfig_is_answered()
     {
         var client = _world.Client();
         client.Send(Reconfig(1), RequestFrames.Create(2, "/a"), RequestFrames.Read(3, OpCode.Exists, "/a"));
@@ -85,7 +85,7 @@ public class ReconfigReplyTests
     }
 
     [Fact]
-    public void A_closed_connection_is_not_answered()
+    public void No_reconfig_reply_is_sent_if_the_connection_closes_before_the_reconfig_completes()
     {
         var client = _world.Client();
         client.Send(Reconfig(1));

@@ -120,7 +120,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_new_leader_starts_with_the_silence_recorded_in_the_log()
+    public void A_new_leader_counts_the_silence_recorded_in_the_log_toward_the_session_timeout()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -131,7 +131,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_touch_restarts_the_whole_timeout()
+    public void A_touch_restarts_the_full_session_timeout()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -143,7 +143,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void An_expired_session_is_closing_and_refuses_touches()
+    public void An_expired_session_is_marked_as_closing_and_cannot_be_kept_alive()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -167,7 +167,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void An_attach_applied_before_the_close_does_not_reopen_a_closing_session()
+    public void Reattaching_does_not_revive_a_session_that_has_expired_but_is_not_yet_closed()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -178,7 +178,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_touch_of_a_row_that_has_another_session_now_is_refused()
+    public void Touching_a_closed_session_fails_even_if_another_session_reuses_its_table_row()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -211,7 +211,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_longer_timeout_applies_at_once()
+    public void A_longer_session_timeout_applies_immediately_on_reattach()
     {
         var world = new World();
         var row = world.Open(7, 4000);
@@ -221,7 +221,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void After_several_attaches_the_longest_timeout_applies_until_the_client_has_seen_the_last_grant()
+    public void After_several_reattaches_the_longest_timeout_applies_until_the_clients_first_request()
     {
         var world = new World();
         var row = world.Open(7, 10_000);
@@ -249,7 +249,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_late_host_reads_its_pending_input_before_any_session_expires()
+    public void After_a_host_pause_no_session_expires_until_pending_input_could_be_read()
     {
         var world = new World();
         var row = world.Open(1, 4000);
@@ -270,7 +270,7 @@ public class ExpiryTests
     /// slightly.
     /// </summary>
     [Fact]
-    public void A_slightly_late_host_reads_its_pending_input_first_too()
+    public void Expiry_waits_for_pending_input_even_if_the_host_wakes_up_only_slightly_late()
     {
         var world = new World();
         var row = world.Open(1, 4000);
@@ -282,7 +282,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_host_that_is_late_repeatedly_delays_expiry_and_does_not_prevent_it()
+    public void Repeated_host_pauses_delay_session_expiry_but_do_not_prevent_it()
     {
         var world = new World();
         world.Open(1, 4000);
@@ -313,7 +313,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_session_expires_only_after_a_whole_pass_through_the_backlog()
+    public void Under_load_a_session_expires_only_after_the_input_queued_at_its_deadline_is_processed()
     {
         var world = new World();
         var backlog = new InputPasses();
@@ -337,7 +337,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void A_touch_allocates_nothing()
+    public void Touching_a_session_allocates_no_memory()
     {
         var world = new World();
         var row = world.Open(1, 4000);
@@ -362,7 +362,7 @@ public class ExpiryTests
     }
 
     [Fact]
-    public void Sessions_never_expire_early_or_before_pending_input_is_read_and_are_at_most_two_drain_times_late()
+    public void Sessions_never_expire_early_or_before_pending_input_is_read_and_their_lateness_is_bounded()
     {
         var act = Gen.Select(Gen.Enum<Step>(), Gen.Int[0, 9], Gen.Int[1, 5000]);
         act.Array[1, 150].Sample(acts =>

@@ -14,7 +14,7 @@ public class TouchReportsTests
     private readonly Arena _bytes = new();
 
     [Fact]
-    public void A_closed_connection_is_not_reported_if_its_session_uses_another()
+    public void A_touch_report_omits_a_closed_connection_whose_session_moved_to_a_new_connection()
     {
         var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);
@@ -25,7 +25,7 @@ public class TouchReportsTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void The_last_touch_of_a_closed_connection_is_sent_once(bool isFirstSentInCopy)
+    public void The_last_touch_of_a_closed_connection_is_reported_to_the_leader_exactly_once(bool isFirstSentInCopy)
     {
         if (isFirstSentInCopy)
             SendReport();
@@ -61,7 +61,7 @@ public class TouchReportsTests
     [Theory]
     [InlineData(1, 2)]
     [InlineData(2, 1)]
-    public void Two_runs_of_a_member_never_use_the_same_number_for_a_report(ulong diskId, uint starts)
+    public void Two_incarnations_of_a_member_use_different_touch_report_numbers(ulong diskId, uint starts)
     {
         var former = new TouchReports(new(1, 1), IsReplaced);
         var present = new TouchReports(new(diskId, starts), IsReplaced);

@@ -41,7 +41,7 @@ public class TouchTests
     }
 
     [Fact]
-    public void A_closing_session_gets_no_pong_unless_another_leader_keeps_it()
+    public void An_expiring_session_gets_no_pong_unless_a_leader_change_cancels_the_expiry()
     {
         var client = _world.Client(timeout: 4000);
         Assert.True(Silence(2000) > TimeSpan.Zero);
@@ -58,7 +58,7 @@ public class TouchTests
     }
 
     [Fact]
-    public void A_new_leader_answers_no_waiting_ping_before_it_has_recorded_the_touch()
+    public void A_new_leader_answers_a_pending_ping_only_after_recording_the_session_as_active()
     {
         var client = _world.Client(timeout: 4000);
         _world.Leads = false;

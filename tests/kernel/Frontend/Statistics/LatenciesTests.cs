@@ -25,7 +25,7 @@ public class LatenciesTests
     }
 
     [Fact]
-    public void Short_times_are_exact()
+    public void Percentiles_of_latencies_below_64_microseconds_are_exact()
     {
         var latencies = Filled([.. Enumerable.Range(0, 64).Select(i => (long)i)]);
         for (var thousandths = 1; thousandths <= 1000; thousandths++)
@@ -33,7 +33,7 @@ public class LatenciesTests
     }
 
     [Fact]
-    public void Without_samples_there_is_no_latency()
+    public void The_latency_summary_is_all_zeros_initially_and_after_a_reset()
     {
         var latencies = new Latencies();
         Assert.Equal(default, latencies.Summary());
@@ -45,7 +45,7 @@ public class LatenciesTests
     }
 
     [Fact]
-    public void A_clock_that_stands_still_or_jumps_does_not_break_the_count()
+    public void Negative_and_huge_latencies_are_clamped_and_still_counted()
     {
         var latencies = new Latencies();
         latencies.Add(TimeSpan.FromTicks(-5));
@@ -56,7 +56,7 @@ public class LatenciesTests
     }
 
     [Fact]
-    public void Counting_allocates_nothing()
+    public void Recording_a_latency_allocates_no_memory()
     {
         var latencies = new Latencies();
         latencies.Add(TimeSpan.FromMilliseconds(1));

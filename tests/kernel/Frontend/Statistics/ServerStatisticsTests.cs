@@ -5,7 +5,7 @@ namespace Quorate.Tests.Frontend;
 public class ServerStatisticsTests
 {
     [Fact]
-    public void Sizes_keep_the_last_the_smallest_and_the_largest()
+    public void Size_statistics_track_the_last_minimum_and_maximum_size()
     {
         var sizes = new SizeStatistics();
         Assert.Equal((-1, -1, -1), (sizes.Last, sizes.Min, sizes.Max));

@@ -25,7 +25,7 @@ public class StatisticsTests
     }
 
     [Fact]
-    public void A_connection_that_ends_before_its_session_counts_as_lost()
+    public void A_connection_that_closes_while_its_session_is_still_open_counts_as_lost()
     {
         var world = SoloWorld.Serving();
         var (closing, lost) = (world.Client(), world.Client());
@@ -37,7 +37,7 @@ public class StatisticsTests
     }
 
     [Fact]
-    public void The_duration_of_a_flush_is_from_its_request_to_its_completion()
+    public void Flush_latency_is_measured_from_the_flush_request_to_its_completion()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -72,7 +72,7 @@ public class StatisticsTests
     }
 
     [Fact]
-    public void A_snapshot_is_counted_and_timed_and_the_bytes_on_disk_are_those_of_the_files()
+    public void Snapshots_are_counted_and_timed_and_the_reported_disk_usage_matches_the_file_sizes()
     {
         var world = SoloWorld.Serving(
             new() { SnapshotsKept = 1, SegmentBytes = 20_000 }, new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });

@@ -21,7 +21,7 @@ public class DelayedEventTests
     /// </summary>
     [Theory]
     [InlineData(1000, 600), InlineData(300, 600), InlineData(1000, 200)]
-    public void In_a_herd_a_consumer_reads_at_most_eight_times_the_final_list(int consumers, int nameBytes)
+    public void In_a_thundering_herd_a_watcher_reads_at_most_8_times_the_final_child_list_size(int consumers, int nameBytes)
     {
         var registry = new Registry(consumers, children: 0, nameBytes, new());
         var (consumer, total, last) = (registry.Watchers[0], 0, 0);
@@ -65,7 +65,7 @@ public class DelayedEventTests
     /// </summary>
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void The_next_holder_of_a_lock_hears_of_a_release_at_once(bool isEventHeldAlready)
+    public void The_next_waiter_for_a_lock_is_notified_of_its_release_without_delay(bool isEventHeldAlready)
     {
         var registry = new Registry(watchers: 6, children: 100);
         var waiters = registry.Watchers;
@@ -111,7 +111,7 @@ public class DelayedEventTests
 
     [Theory]
     [InlineData(200, 100, 20), InlineData(200, 3, 600), InlineData(3, 500, 600)]
-    public void Events_of_a_small_or_little_watched_directory_are_never_held(int watchers, int children, int nameBytes)
+    public void Child_events_are_not_delayed_for_short_child_lists_or_few_watchers(int watchers, int children, int nameBytes)
     {
         var registry = new Registry(watchers, children, nameBytes);
         for (var change = 0; change < 3; change++)
@@ -122,7 +122,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void A_persistent_watch_and_the_waiter_of_a_lock_get_their_events_at_once()
+    public void Events_of_persistent_watches_and_exists_watches_are_not_delayed()
     {
         var registry = new Registry();
         var (lasting, waiter) = (registry.World.Client(), registry.World.Client());
@@ -157,7 +157,7 @@ public class DelayedEventTests
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public void Any_reply_sends_the_held_events_of_its_connection_first(string reply, byte[] request)
+    public void Delayed_watch_events_are_sent_before_any_reply_on_the_same_connection(string reply, byte[] request)
     {
         var registry = new Registry().Holding();
         var watcher = registry.Watchers[0];
@@ -170,7 +170,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void Another_event_sends_the_held_events_first()
+    public void Delayed_watch_events_are_sent_before_a_later_undelayed_event()
     {
         var registry = new Registry();
         registry.Watchers[0].Call(RequestFrames.Read(1, OpCode.GetData, "/d", watch: true));
@@ -179,7 +179,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void Events_of_two_directories_are_held_together_and_keep_their_order()
+    public void Delayed_child_events_of_two_znodes_are_sent_together_and_in_order()
     {
         var registry = new Registry();
         registry.Writer.Call(RequestFrames.Create(1, "/e"));
@@ -194,7 +194,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void A_server_that_closes_connections_sends_their_held_events_first()
+    public void The_server_sends_delayed_watch_events_before_it_closes_connections()
     {
         var registry = new Registry().Holding();
         registry.World.CloseAll();
@@ -203,7 +203,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void A_connection_that_reuses_a_slot_does_not_inherit_its_held_events()
+    public void A_new_connection_does_not_get_the_delayed_events_of_the_connection_whose_slot_it_reuses()
     {
         var registry = new Registry().Holding();
         var seen = registry.World.Machine.Zxid.Value - 1;
@@ -215,7 +215,7 @@ public class DelayedEventTests
     }
 
     [Fact]
-    public void Held_events_are_counted_and_beyond_their_limit_events_go_out_at_once()
+    public void Delayed_events_count_as_retained_memory_and_events_over_the_limit_are_sent_immediately()
     {
         var registry = new Registry(limits: LowRate with { NotificationBytesPerTransaction = 1000 });
         registry.Add();

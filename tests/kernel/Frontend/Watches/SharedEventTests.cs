@@ -36,13 +36,13 @@ public class SharedEventTests
     /// needs its own send effect for every watcher.
     /// </summary>
     [Fact]
-    public void Shared_events_that_need_memory_per_watcher_count_towards_the_limit_per_watcher() =>
+    public void Events_sent_separately_to_each_watcher_count_toward_the_event_limit_once_per_watcher() =>
         Assert.All(
             EndSession(new() { NotificationsPerTransaction = Ephemerals * Watchers / 2 }, Persistent),
             static watcher => Assert.True(watcher.IsClosedByServer));
 
     [Fact]
-    public void The_copies_for_all_watchers_must_fit_into_the_client_budget() =>
+    public void Watchers_are_disconnected_if_their_combined_events_exceed_the_client_memory_budget() =>
         Assert.All(
             EndSession(new() { FrameBytes = 4096, ClientBytes = EventBytes * Watchers / 2 }, Recursive),
             static watcher => Assert.True(watcher.IsClosedByServer));

@@ -21,7 +21,7 @@ public class WatchReplayTests
     }
 
     [Fact]
-    public void Missed_events_are_sent_before_the_reply_and_the_other_watches_are_armed()
+    public void SetWatches_sends_missed_events_before_its_reply_and_restores_the_remaining_watches()
     {
         _client.Send(RequestFrames.SetWatches(
             _seen, ["/same", "/changed", "/deleted"], ["/new", "/missing", "/same"], ["/kids", "/kids2", "/gone"]));
@@ -41,7 +41,7 @@ public class WatchReplayTests
     }
 
     [Fact]
-    public void Catch_up_events_carry_no_zxid()
+    public void Missed_events_sent_by_setWatches_carry_no_zxid()
     {
         _client.Send(RequestFrames.SetWatches(_seen, ["/changed"], [], []));
         _world.Settle();
@@ -49,7 +49,7 @@ public class WatchReplayTests
     }
 
     [Fact]
-    public void A_change_at_exactly_the_zxid_seen_counts_as_seen()
+    public void SetWatches_sends_no_event_for_a_change_at_exactly_the_clients_last_seen_zxid()
     {
         _seen = _world.Machine.Zxid.Value;
         _writer.Call(RequestFrames.SetData(1, "/changed", "z"));
@@ -60,7 +60,7 @@ public class WatchReplayTests
     }
 
     [Fact]
-    public void Persistent_watches_are_armed_without_catch_up_events()
+    public void SetWatches_restores_persistent_watches_without_sending_missed_events()
     {
         _client.Send(RequestFrames.SetWatches(0, [], [], [], ["/changed"], ["/kids"]));
         _world.Settle();
@@ -71,7 +71,7 @@ public class WatchReplayTests
     }
 
     [Fact]
-    public void Null_lists_are_malformed_and_arm_nothing()
+    public void SetWatches_with_null_path_lists_is_malformed_and_sets_no_watches()
     {
         var reply = _client.Call(RequestFrames.Request(-8, OpCode.SetWatches, w =>
         {
@@ -106,7 +106,7 @@ public class WatchReplayTests
     [Theory]
     [InlineData(OpCode.CheckWatches)]
     [InlineData(OpCode.RemoveWatches)]
-    public void Asking_for_a_watch_does_not_reveal_whether_an_unreadable_znode_has_changed(OpCode op)
+    public void Checking_or_removing_a_watch_does_not_reveal_whether_an_unreadable_znode_has_changed(OpCode op)
     {
         Hide("/changed", "/same", "/kids2");
         _client.Call(RequestFrames.SetWatches(_seen, ["/changed", "/same", "/kids2"], [], []));

@@ -35,7 +35,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void An_exists_watch_waits_for_a_missing_znode_and_a_getData_watch_does_not()
+    public void Exists_sets_a_watch_on_a_missing_znode_but_getData_and_getChildren_do_not()
     {
         Watch(OpCode.Exists, "/b");
         Watch(OpCode.GetData, "/c");
@@ -63,7 +63,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_deletion_causes_one_event_for_data_and_child_watches_and_ends_both()
+    public void Deleting_a_znode_consumes_its_data_and_child_watches_with_a_single_event()
     {
         Watch(OpCode.GetData, "/a");
         Watch(OpCode.GetChildren, "/a");
@@ -74,7 +74,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_child_watch_alone_sees_the_deletion()
+    public void A_child_watch_fires_when_the_watched_znode_itself_is_deleted()
     {
         Watch(OpCode.GetChildren, "/a");
         Write(RequestFrames.Delete(1, "/a"));
@@ -82,7 +82,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_persistent_watch_outlives_its_events_and_the_znode()
+    public void A_persistent_watch_keeps_firing_even_after_its_znode_is_deleted_and_recreated()
     {
         AddWatch("/a", 0);
         Write(RequestFrames.SetData(1, "/a", "1"));
@@ -97,7 +97,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void A_recursive_watch_sees_its_subtree_without_child_events()
+    public void A_recursive_watch_reports_changes_in_its_subtree_but_never_NodeChildrenChanged()
     {
         AddWatch("/a", 1);
         Write(RequestFrames.SetData(1, "/a", "1"));
@@ -120,7 +120,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Several_matching_watches_cause_one_event_besides_child_events()
+    public void Overlapping_watches_of_one_client_deliver_each_event_only_once()
     {
         AddWatch("/", 1);
         AddWatch("/a", 1);
@@ -154,7 +154,7 @@ public class WatchTests
     [InlineData(3, WatchSet.Child | WatchSet.Data | WatchSet.Persistent | WatchSet.Recursive)]
     [InlineData(4, WatchSet.Persistent)]
     [InlineData(5, WatchSet.Recursive)]
-    public void RemoveWatches_removes_exactly_the_kinds_of_its_type(int type, WatchSet removed)
+    public void RemoveWatches_removes_only_watches_of_the_requested_type(int type, WatchSet removed)
     {
         ArmAll("/a");
         Assert.Equal(ErrorCode.Ok, Call(RequestFrames.PathInt(1, OpCode.RemoveWatches, "/a", type)));
@@ -170,18 +170,18 @@ public class WatchTests
     [InlineData(OpCode.CheckWatches, 9)]
     [InlineData(OpCode.AddWatch, 2)]
     [InlineData(OpCode.AddWatch, -1)]
-    public void Unknown_types_and_modes_are_malformed(OpCode op, int value) =>
+    public void A_watch_request_with_an_unknown_watcher_type_or_mode_is_malformed(OpCode op, int value) =>
         Assert.Equal(ErrorCode.MarshallingError, Call(RequestFrames.PathInt(1, op, "/a", value)));
 
     [Fact]
-    public void A_null_path_cannot_be_watched_and_has_no_watcher()
+    public void With_a_null_path_addWatch_is_malformed_and_removeWatches_returns_NoWatcher()
     {
         Assert.Equal(ErrorCode.MarshallingError, Call(RequestFrames.Request(1, OpCode.AddWatch, w => { w.Null(); w.Int(0); })));
         Assert.Equal(ErrorCode.NoWatcher, Call(RequestFrames.Request(1, OpCode.RemoveWatches, w => { w.Null(); w.Int(3); })));
     }
 
     [Fact]
-    public void A_watch_set_in_the_same_segment_can_be_removed()
+    public void RemoveWatches_removes_a_watch_set_by_the_preceding_pipelined_read()
     {
         _watcher.Send(RequestFrames.Read(1, OpCode.GetData, "/a", watch: true), RequestFrames.PathInt(2, OpCode.RemoveWatches, "/a", 2));
         _world.AnswerReads();
@@ -215,7 +215,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Child_events_need_permission_on_the_parent_and_others_on_the_znode()
+    public void Child_events_require_read_permission_on_the_parent_and_other_events_on_the_znode_itself()
     {
         _writer.Call(RequestFrames.Auth("digest", "bob:pw"));
         Write(RequestFrames.Create(1, "/p", acl: OnlyBob));
@@ -229,7 +229,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Changed_access_lists_and_failed_writes_cause_no_events()
+    public void ACL_changes_and_failed_writes_trigger_no_watch_events()
     {
         ArmAll("/a");
         Write(RequestFrames.SetAcl(1, "/a", RequestFrames.Open));
@@ -238,7 +238,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Each_ephemeral_of_an_ended_session_causes_an_event()
+    public void Closing_a_session_triggers_watch_events_for_each_of_its_ephemeral_znodes()
     {
         Write(RequestFrames.Create(1, "/a/x", flags: 1));
         Write(RequestFrames.Create(2, "/a/y", flags: 1));
@@ -262,7 +262,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void At_the_limit_of_watches_the_connection_is_closed()
+    public void A_connection_that_exceeds_its_watch_limit_is_closed()
     {
         var world = new FrontWorld(limits: new() { WatchesPerConnection = 2 });
         var client = world.Client();
@@ -276,7 +276,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Watches_of_a_closed_connection_send_no_events_before_they_are_removed()
+    public void Watches_of_a_closed_connection_send_no_events_while_they_await_cleanup()
     {
         string[] paths = [.. Enumerable.Range(0, 20_000).Select(static i => $"/x{i}")];
         _watcher.Send(RequestFrames.SetWatches(0, [], paths, []));
@@ -292,7 +292,7 @@ public class WatchTests
     }
 
     [Fact]
-    public void Data_watches_are_listed_by_connection_and_by_path()
+    public void The_data_watch_summary_counts_connections_paths_and_watches()
     {
         Watch(OpCode.GetData, "/a");
         Watch(OpCode.GetChildren, "/");
@@ -308,7 +308,7 @@ public class WatchTests
     /// Checks the events of random watches and writes against a reference model that keeps one set of paths per watch type.
     /// </summary>
     [Fact]
-    public void Events_follow_the_rules_for_any_watches() => Gen.Select(
+    public void Watch_events_match_a_reference_model_for_random_operations() => Gen.Select(
         Gen.Int[0, 11], Gen.Int[0, Nodes.Length - 1]).Array[1, 80].Sample(steps =>
         {
             var world = new FrontWorld();

@@ -20,7 +20,7 @@ public class AbsentAuditorTests
     }
 
     [Fact]
-    public void The_count_includes_a_write_that_the_lost_member_never_applied()
+    public void The_expected_audit_count_includes_a_write_that_the_lost_member_never_applied()
     {
         var first = WriteTwiceAndFailOnce(at: 3);
         _world.Cut(1, 3);
@@ -33,7 +33,7 @@ public class AbsentAuditorTests
     }
 
     [Fact]
-    public void A_new_leader_reports_the_audit_count_of_the_failed_leader()
+    public void A_new_leader_logs_how_many_writes_the_failed_leader_should_have_audited()
     {
         var first = WriteTwiceAndFailOnce(at: 1);
         var last = _world[1].Server.Machine.Zxid;
@@ -42,7 +42,7 @@ public class AbsentAuditorTests
     }
 
     [Fact]
-    public void The_count_survives_a_restart_of_all_other_members()
+    public void The_expected_audit_count_of_a_lost_member_survives_a_restart_of_all_other_members()
     {
         var first = WriteTwiceAndFailOnce(at: 3);
         var last = _world[1].Server.Machine.Zxid;
@@ -54,7 +54,7 @@ public class AbsentAuditorTests
     }
 
     [Fact]
-    public void A_member_without_writes_is_not_mentioned()
+    public void No_audit_count_is_logged_for_a_lost_member_that_received_no_writes()
     {
         WriteTwiceAndFailOnce(at: 2);
         _world.End(3, keeps: null);

@@ -10,7 +10,7 @@ public class EnsembleReportTests
     private static readonly TimeSpan SyncTimeout = 10 * new Settings().ElectionTimeout;
 
     [Fact]
-    public void The_ensemble_survives_as_many_failures_as_the_report_says_and_no_more() =>
+    public void The_cluster_survives_exactly_as_many_member_failures_as_its_status_report_predicts() =>
         Gen.Select(Gen.Int[3, 5], Gen.Int[0, 1], Gen.Int[0, 2].Array[6]).Sample(
             static (voters, observers, fates) =>
             {
@@ -119,7 +119,7 @@ public class EnsembleReportTests
     }
 
     [Fact]
-    public void A_follower_that_is_always_one_write_behind_is_synced()
+    public void A_follower_that_is_always_one_write_behind_still_counts_in_synced_followers()
     {
         var world = World();
         world.Connect("client", 1);
@@ -159,7 +159,7 @@ public class EnsembleReportTests
     [Theory]
     [InlineData("server.5=member-5:2888:3888;2181")]
     [InlineData("server.4=member-4:2888:3888:participant;2181")]
-    public void An_operator_cannot_give_a_vote_to_a_server_that_is_down(string line)
+    public void A_reconfig_that_makes_an_unreachable_server_a_voter_is_rejected(string line)
     {
         var replies = new List<string>();
         var world = new ServerWorld(3, 1, new(), new(), static (_, _) => { }, replies.Add);

@@ -29,7 +29,7 @@ public class FormatUpgradeTests
 
     [Theory]
     [InlineData(1), InlineData(2), InlineData(Observer)]
-    public void The_version_changes_only_by_a_commit_and_survives_snapshots_and_a_power_failure(int through)
+    public void The_format_version_changes_only_when_an_upgrade_is_committed_and_is_then_durable(int through)
     {
         Write(through, 10);
         Assert.Equal([Old, Old, Old, Old], Formats());
@@ -48,7 +48,7 @@ public class FormatUpgradeTests
 
     [Theory]
     [InlineData(3), InlineData(Observer)]
-    public void A_commit_needs_every_member(int id)
+    public void A_format_upgrade_is_rejected_unless_every_member_is_healthy_and_supports_it(int id)
     {
         Restart(id, Old);
         AssertRefused(1, $"Member {id} supports only format version {Old}.");
@@ -69,7 +69,7 @@ public class FormatUpgradeTests
     }
 
     [Fact]
-    public void A_member_that_missed_a_membership_change_cannot_commit_an_upgrade()
+    public void A_member_that_missed_a_membership_change_cannot_commit_a_format_upgrade()
     {
         _world.Connect("operator", 1, isOperator: true);
         _world.Cut(1, 3);
@@ -79,7 +79,7 @@ public class FormatUpgradeTests
     }
 
     [Fact]
-    public void An_upgrade_ignores_the_version_that_a_member_reported_before_its_restart()
+    public void A_format_upgrade_ignores_the_version_that_a_member_reported_before_it_restarted()
     {
         Ask(1);
         Restart(3, Old);
@@ -89,7 +89,7 @@ public class FormatUpgradeTests
     }
 
     [Fact]
-    public void A_member_that_is_rolled_back_during_the_commit_gets_no_entries_until_it_is_upgraded()
+    public void A_member_downgraded_during_a_format_upgrade_gets_no_entries_until_it_runs_the_new_release()
     {
         Ask(1);
         Commit(1);
@@ -107,7 +107,7 @@ public class FormatUpgradeTests
     }
 
     [Fact]
-    public void A_majority_rolled_back_during_the_commit_keeps_serving_and_adopts_the_format_once_upgraded()
+    public void A_majority_downgraded_during_a_format_upgrade_keeps_serving_and_adopts_the_format_once_upgraded()
     {
         Ask(1);
         Commit(1);
@@ -125,7 +125,7 @@ public class FormatUpgradeTests
 
     [Theory]
     [InlineData(1), InlineData(2)]
-    public void No_entry_is_written_and_no_version_is_reported_before_the_superblock_has_it(int id)
+    public void A_member_persists_a_new_format_version_before_it_reports_the_version_or_writes_entries(int id)
     {
         _world.Connect("client", 1);
         Ask(1);
@@ -152,7 +152,7 @@ public class FormatUpgradeTests
 
     [Theory]
     [InlineData(Old), InlineData(New)]
-    public void A_replaced_disk_gets_the_version_of_the_ensemble(uint format)
+    public void A_member_with_a_replaced_disk_adopts_the_clusters_format_version(uint format)
     {
         Ask(1);
         if (format == New)
@@ -172,7 +172,7 @@ public class FormatUpgradeTests
 
     [Theory]
     [InlineData(Old), InlineData(New)]
-    public void A_new_ensemble_has_the_newest_version_that_all_members_support(uint format)
+    public void A_new_cluster_uses_the_newest_format_version_that_all_members_support(uint format)
     {
         for (var id = 1; id <= Observer; id++)
         {
@@ -188,7 +188,7 @@ public class FormatUpgradeTests
 
     [Theory]
     [InlineData(1, New), InlineData(0, New + 1), InlineData(0, FormatVersion.First - 1)]
-    public void A_frame_of_another_ensemble_or_of_an_unknown_version_changes_nothing(ulong otherEnsemble, uint format)
+    public void A_frame_from_another_cluster_or_in_an_unknown_format_triggers_no_upgrade(ulong otherEnsemble, uint format)
     {
         var (effects, sender) = (new Effects(), _world[2].Server.Identity);
         var frame = PeerCodec.Write(effects, PeerKind.StateQuery, new(sender.Ensemble + otherEnsemble, sender.DiskId, format), default, []);

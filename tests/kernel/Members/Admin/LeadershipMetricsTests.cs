@@ -33,7 +33,7 @@ public class LeadershipMetricsTests
     }
 
     [Fact]
-    public void The_only_member_of_a_cluster_that_others_can_join_is_a_leader()
+    public void A_single_member_cluster_reports_its_mode_as_leader_and_not_standalone()
     {
         using var trio = new MemoryTrio(settings: new() { Ensemble = [new(new(1), "member-1:2888:3888")] }, members: 1);
         var admin = trio.Leader.Server.Admin;
@@ -41,7 +41,7 @@ public class LeadershipMetricsTests
     }
 
     [Fact]
-    public void A_server_without_server_lines_is_standalone()
+    public void A_server_without_a_configured_member_list_reports_its_mode_as_standalone()
     {
         using var trio = new MemoryTrio(members: 1);
         Assert.Equal("standalone", trio.Leader.Server.Admin.Mode);

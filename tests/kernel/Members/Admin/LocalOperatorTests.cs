@@ -13,7 +13,7 @@ public class LocalOperatorTests
     private ServerWorld World(Settings settings) => new(3, 0, settings, new(), (id, text) => _output.Add($"{id} {text}"), _output.Add);
 
     [Fact]
-    public void Only_the_operator_can_change_the_members_while_reconfig_is_disabled()
+    public void Only_the_local_operator_can_change_the_membership_while_reconfig_is_disabled()
     {
         var world = World(new() { SkipAcl = true });
         world.Elect(1);
@@ -30,7 +30,7 @@ public class LocalOperatorTests
     }
 
     [Fact]
-    public void The_operator_needs_none_of_the_required_schemes()
+    public void The_local_operator_is_exempt_from_required_authentication()
     {
         var world = World(s_closed);
         world.Elect(1);
@@ -55,7 +55,7 @@ public class LocalOperatorTests
     }
 
     [Fact]
-    public void Leadership_stays_if_the_named_server_cannot_take_it()
+    public void A_leadership_transfer_to_an_unknown_server_leaves_the_leader_unchanged()
     {
         var world = World(new());
         world.Elect(1);

@@ -52,7 +52,7 @@ public class ReplicatedRulesTests
     }
 
     [Fact]
-    public void New_limits_reach_the_machine_through_the_log()
+    public void Changed_limits_apply_to_new_writes_but_not_to_the_replay_of_old_log_entries()
     {
         var world = SoloWorld.Serving(limits: new() { Znodes = 16, LogRingBytes = 8 << 20 });
         var client = world.Client();

@@ -25,7 +25,7 @@ public class SlowDiskTests
     [Theory]
     [InlineData(new[] { 1, 2, 3 }, 0), InlineData(new[] { 1, 2 }, 0), InlineData(new[] { 2, 3 }, 0)]
     [InlineData(new[] { 2, 3 }, 1), InlineData(new[] { 2 }, 1), InlineData(new[] { 3 }, 1)]
-    public void The_leader_stays_while_no_other_member_could_commit(int[] stalled, int down)
+    public void A_disk_stall_causes_no_leader_change_if_no_other_member_could_commit_either(int[] stalled, int down)
     {
         if (down != 0)
             World.End(down, keeps: null);
@@ -42,14 +42,14 @@ public class SlowDiskTests
     }
 
     [Fact]
-    public void The_leader_steps_down_when_the_stall_does_not_end()
+    public void The_leader_steps_down_after_all_disks_have_stalled_for_ten_seconds()
     {
         StallAndWrite(1, 2, 3);
         Assert.InRange(_zones.Until(() => _zones.Leader == 0).TotalSeconds, 10, 12);
     }
 
     [Fact]
-    public void A_leader_whose_own_disk_and_link_fail_steps_down_soon()
+    public void A_leader_with_a_stalled_disk_and_an_unreachable_follower_steps_down_within_two_seconds()
     {
         _zones.Fate = static (flight, _) => flight.From.Value + flight.To.Value == 1 + 3 ? null : TimeSpan.Zero;
         StallAndWrite(3);
@@ -57,7 +57,7 @@ public class SlowDiskTests
     }
 
     [Fact]
-    public void A_leader_whose_entries_do_not_arrive_steps_down_soon()
+    public void A_leader_whose_appends_are_all_dropped_steps_down_within_two_seconds()
     {
         _zones.Fate = static (_, kind) => kind == PeerKind.Append ? null : TimeSpan.Zero;
         StallAndWrite();
@@ -66,7 +66,7 @@ public class SlowDiskTests
 
     [Theory]
     [InlineData(1), InlineData(3)]
-    public void Only_the_pong_of_a_silent_session_waits_for_the_disks(int member)
+    public void During_a_disk_stall_pings_are_answered_except_for_sessions_recorded_as_silent(int member)
     {
         World.Connect("silent", member);
         _zones.Run(16 * Second);

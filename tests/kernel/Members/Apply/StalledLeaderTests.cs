@@ -22,7 +22,7 @@ public class StalledLeaderTests
 
     [Theory]
     [InlineData(3, new int[0]), InlineData(5, new[] { 1 })]
-    public void A_leader_that_cannot_apply_transfers_leadership_and_regains_it_after_recovery(int members, int[] alsoHung)
+    public void A_leader_that_cannot_apply_entries_hands_over_leadership_until_its_disk_recovers(int members, int[] alsoHung)
     {
         Start(members);
         Stall([3, .. alsoHung]);
@@ -37,7 +37,7 @@ public class StalledLeaderTests
     }
 
     [Fact]
-    public void A_member_that_cannot_apply_is_not_elected_even_if_its_superblock_works()
+    public void A_member_that_cannot_apply_entries_is_not_elected_even_if_it_can_persist_its_vote()
     {
         Start(members: 3);
         Stall([3], DiskFileKind.Snapshot);
@@ -52,7 +52,7 @@ public class StalledLeaderTests
 
     [Theory]
     [InlineData(new[] { 1, 2, 3 }, 0), InlineData(new[] { 2, 3 }, 0), InlineData(new[] { 3 }, 1)]
-    public void A_stalled_leader_stays_and_answers_pings_if_there_is_no_healthy_majority(int[] hung, int down)
+    public void A_stalled_leader_keeps_leading_and_answering_pings_if_no_majority_is_healthy(int[] hung, int down)
     {
         Start(members: 3);
         if (down != 0)

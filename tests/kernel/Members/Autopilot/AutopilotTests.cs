@@ -17,7 +17,7 @@ public sealed class AutopilotTests
     private Server Leader => _world.All.Single(static member => member.IsUp && member.Server.Leads).Server;
 
     [Fact]
-    public void A_new_disk_is_accepted_after_ten_seconds_without_a_restart()
+    public void Autopilot_readmits_a_wiped_member_once_it_has_stayed_up_for_ten_seconds()
     {
         Start(3);
         Wipe(3);
@@ -31,7 +31,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_second_disk_replacement_waits_for_an_hour_even_after_all_members_restart()
+    public void Autopilot_waits_an_hour_before_readmitting_a_member_wiped_a_second_time_even_across_restarts()
     {
         Start(3);
         Wipe(3);
@@ -49,7 +49,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void An_empty_server_is_not_accepted_unless_it_is_at_the_members_address()
+    public void Autopilot_readmits_a_wiped_server_only_if_it_runs_at_the_members_address()
     {
         Start(3);
         _atAddress = [1, 2];
@@ -59,7 +59,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_new_disk_is_not_accepted_while_another_member_is_connected_to_the_old_one()
+    public void Autopilot_does_not_readmit_a_wiped_member_while_a_peer_is_connected_to_its_old_incarnation()
     {
         Start(3);
         _world.End(3, keeps: static () => true);
@@ -78,7 +78,7 @@ public sealed class AutopilotTests
 
     [Theory]
     [InlineData(5, true), InlineData(3, false)]
-    public void Two_lost_disks_are_replaced_only_if_the_others_are_a_majority(int members, bool areReplaced)
+    public void Autopilot_readmits_two_wiped_members_only_if_the_intact_members_are_a_majority(int members, bool areReplaced)
     {
         Start(members);
         Wipe(2);
@@ -88,7 +88,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_dead_member_is_removed_only_when_a_majority_of_the_members_files_omit_it()
+    public void Autopilot_removes_a_dead_member_only_when_a_majority_omit_it_from_their_members_file()
     {
         Start(5);
         _world.End(5, keeps: null);
@@ -102,7 +102,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void No_member_is_removed_while_the_remaining_voters_disagree_or_a_replacement_is_missing()
+    public void Autopilot_removes_no_member_while_the_remaining_voters_disagree_or_a_replacement_has_not_joined()
     {
         Start(3);
         Want([1], at: [2, 3]);
@@ -114,7 +114,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_joiner_contacts_another_joiner_at_the_corrected_address_in_its_members_file()
+    public void A_joining_server_takes_the_address_of_another_joining_server_from_its_updated_members_file()
     {
         Start(5);
         Want([1, 2, 3], at: [1, 2, 3, 4, 5]);
@@ -125,7 +125,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void An_empty_server_connects_to_the_servers_in_its_changed_file()
+    public void A_server_without_data_contacts_the_servers_added_to_its_members_file()
     {
         Start(1);
         var joiner = StartUnlinkedJoiner();
@@ -152,7 +152,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void Nothing_is_appended_for_a_change_after_writes_were_stopped()
+    public void Autopilot_proposes_no_membership_change_after_the_operator_has_stopped_writes()
     {
         Start(3);
         _world[1].Step(InputKind.Operator, (ulong)OperatorRequest.StopWrites, default);
@@ -181,7 +181,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_voter_stays_until_its_successor_has_a_vote()
+    public void Autopilot_removes_a_voter_only_after_its_replacement_has_become_a_voter()
     {
         Start(3, observers: 1);
         _world[4].IsDiskSlow = true;
@@ -203,7 +203,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void A_changed_address_is_reported_once_and_not_followed()
+    public void Autopilot_logs_an_address_change_in_the_members_file_once_but_does_not_apply_it()
     {
         Start(3);
         Want([1, 2, 3], at: [1, 2, 3], moved: 3);
@@ -217,7 +217,7 @@ public sealed class AutopilotTests
     [InlineData("server.3=member-3:2888:3888:observer;2181", null, true)]
     [InlineData(null, "3", true), InlineData("server.4=member-4:2888:3888;2181", null, true)]
     [InlineData("server.3=member-3:2999:3888;2181", null, false), InlineData("server.3=", null, false)]
-    public void A_reconfig_can_change_neither_members_nor_roles(string? joining, string? leaving, bool isRefused)
+    public void With_a_members_file_reconfig_cannot_change_members_or_roles(string? joining, string? leaving, bool isRefused)
     {
         Start(3);
         _world.Connect("operator", 2, isOperator: true);

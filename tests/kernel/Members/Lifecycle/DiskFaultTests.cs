@@ -98,7 +98,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void A_failed_snapshot_is_followed_by_a_successful_one()
+    public void After_a_snapshot_fails_on_a_full_disk_the_server_logs_why_and_later_writes_another()
     {
         var world = SoloWorld.Serving(Small, Few);
         world.Disk.OutcomeOf =
@@ -110,7 +110,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void A_server_that_fails_while_entries_wait_for_reads_ends_its_batch()
+    public void A_server_does_not_hang_if_its_disk_fails_while_a_committed_write_waits_for_an_earlier_read()
     {
         // A single batch both commits two writes with a read between them and reports a disk error. The failed server will never answer the
         // read, so it must not keep waiting for that read in order to apply the second write.
@@ -132,7 +132,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void Power_may_fail_between_any_two_disk_requests()
+    public void A_power_failure_between_any_two_disk_requests_loses_no_acknowledged_write()
     {
         var total = RequestsOfWork();
         for (var performed = 0; performed < total; performed++)
@@ -162,7 +162,7 @@ public class DiskFaultTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void One_bad_superblock_slot_rolls_nothing_back(int slot)
+    public void Corruption_of_one_superblock_copy_does_not_roll_back_the_term(int slot)
     {
         for (var starts = 1; starts <= 3; starts++)
         {
@@ -184,7 +184,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void Without_a_valid_superblock_slot_the_server_refuses_to_start_and_says_so()
+    public void Startup_fails_with_an_error_message_if_both_superblock_copies_are_corrupt()
     {
         var world = SoloWorld.Serving();
         world.Disk.Flip(DiskFileKind.Superblock, 0, 0);
@@ -210,7 +210,7 @@ public class DiskFaultTests
     }
 
     [Fact]
-    public void A_torn_tail_after_a_torn_tail_is_not_corruption()
+    public void Torn_journal_writes_from_repeated_power_failures_are_not_mistaken_for_corruption()
     {
         for (ulong seed = 0; seed < 40; seed++)
         {

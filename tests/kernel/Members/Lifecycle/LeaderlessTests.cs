@@ -77,7 +77,7 @@ public class LeaderlessTests
     }
 
     [Fact]
-    public void An_election_closes_no_connection()
+    public void Followers_keep_their_client_connections_open_during_a_leader_election()
     {
         using var trio = new MemoryTrio();
         var leader = trio.Leader;

@@ -18,7 +18,7 @@ public sealed class OlderCopyTests
     [InlineData(3, 0, true)]
     [InlineData(1, 300, false)]
     [InlineData(3, 300, false)]
-    public void A_rolled_back_member_opens_sessions_although_the_log_has_its_later_incarnations(int forgottenStarts, int writes, bool leads)
+    public void A_member_whose_disk_and_start_count_were_rolled_back_can_still_open_sessions(int forgottenStarts, int writes, bool leads)
     {
         var world = Ensemble(new() { SegmentBytes = 12 << 10, SnapshotEveryEntries = 100, SnapshotsKept = 1 });
         var copy = ForgetStarts(world, forgottenStarts);
@@ -51,7 +51,7 @@ public sealed class OlderCopyTests
     /// while it is still catching up on the sessions that it opened before.
     /// </summary>
     [Fact]
-    public void A_rolled_back_member_never_hands_out_a_session_opened_before_the_rollback()
+    public void A_rolled_back_member_never_gives_a_new_client_a_session_opened_before_the_rollback()
     {
         var world = Ensemble(new() { FlushBeforeReply = false });
         StartOn(ForgetStarts(world, 1), world);

@@ -29,7 +29,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void A_follower_with_an_older_copy_of_its_disk_is_refused_now_and_at_its_next_start()
+    public void A_follower_with_a_rolled_back_disk_shuts_down_and_does_so_again_after_a_restart()
     {
         using var trio = new MemoryTrio();
         var outdated = trio.Follower;
@@ -41,7 +41,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void A_forged_notice_does_not_stop_a_member_that_has_just_started()
+    public void A_forged_claim_that_its_disk_is_outdated_does_not_stop_a_restarted_member()
     {
         using var trio = new MemoryTrio();
         var (leader, behind, forger) = (trio.Leader, trio.Follower, trio.OtherFollower);
@@ -66,7 +66,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void An_outdated_member_cannot_help_elect_a_leader_that_lacks_acknowledged_writes()
+    public void A_member_with_a_rolled_back_disk_cannot_help_elect_a_leader_that_lacks_acknowledged_writes()
     {
         using var trio = new MemoryTrio();
         var (knows, outdated, behind) = (trio.Leader, trio.Follower, trio.OtherFollower);
@@ -87,7 +87,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void A_leader_with_an_older_copy_of_its_disk_is_refused_by_its_followers()
+    public void A_leader_restarted_on_a_rolled_back_disk_is_rejected_by_its_former_followers()
     {
         using var trio = new MemoryTrio();
         var outdated = trio.Leader;
@@ -100,7 +100,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void An_outdated_disk_is_detected_by_the_leader_of_an_earlier_term()
+    public void A_former_leader_detects_a_rolled_back_disk_that_the_current_leader_cannot()
     {
         using var trio = new MemoryTrio();
         var (first, outdated, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
@@ -116,7 +116,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void An_outdated_member_is_removed_and_added_again_with_an_empty_disk()
+    public void A_member_with_a_rolled_back_disk_rejoins_after_being_wiped_removed_and_added_again()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var outdated = trio.Follower;
@@ -134,7 +134,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void A_member_that_acknowledges_before_flushing_may_lose_writes_and_is_accepted_again()
+    public void With_FlushBeforeReply_off_a_member_with_a_rolled_back_disk_may_rejoin()
     {
         using var trio = new MemoryTrio(settings: new() { FlushBeforeReply = false });
         var member = trio.Follower;
@@ -145,7 +145,7 @@ public class OutdatedDiskTests
     }
 
     [Fact]
-    public void A_member_that_has_everything_it_had_flushed_is_accepted()
+    public void A_power_failure_is_not_mistaken_for_a_disk_rollback()
     {
         using var trio = new MemoryTrio();
         foreach (var member in trio.Members)

@@ -48,7 +48,7 @@ public class ReadOnlyTests
     }
 
     [Fact]
-    public void Without_the_setting_no_client_is_served()
+    public void With_read_only_mode_disabled_an_isolated_member_serves_no_read_only_client()
     {
         using var trio = CutOff(Offered with { ReadOnlyMode = false }, out var alone);
         var client = new MemoryClient(trio, alone, 10_000, acceptsReadOnly: true);
@@ -57,7 +57,7 @@ public class ReadOnlyTests
     }
 
     [Fact]
-    public void A_waiting_client_is_served_when_no_leader_appears()
+    public void A_pending_connect_request_is_granted_read_only_when_no_leader_is_elected()
     {
         using var trio = new MemoryTrio(settings: Offered);
         var alone = trio.Follower;
@@ -71,7 +71,7 @@ public class ReadOnlyTests
     }
 
     [Fact]
-    public void When_there_is_a_leader_again_clients_reconnect_and_keep_their_sessions()
+    public void A_read_only_client_reconnects_with_the_same_session_once_its_member_has_a_leader_again()
     {
         using var trio = CutOff(Offered, out var alone);
         var client = trio.Connect(trio.Leader, timeout: 40_000);
@@ -104,7 +104,7 @@ public class ReadOnlyTests
     }
 
     [Fact]
-    public void A_silent_client_is_disconnected()
+    public void A_read_only_member_disconnects_a_client_that_is_silent_for_its_session_timeout()
     {
         using var trio = CutOff(Offered, out var alone);
         var client = new MemoryClient(trio, alone, 10_000, acceptsReadOnly: true);

@@ -16,7 +16,7 @@ public sealed class ReadinessTests
     private bool WasReady => _world[2].Server.Readiness.WasReady;
 
     [Fact]
-    public void Readiness_waits_for_a_link_to_each_live_voter_and_survives_losing_that_link()
+    public void A_member_becomes_ready_only_when_connected_to_every_live_voter_and_then_stays_ready()
     {
         RestartWithoutLinkTo(3);
         Assert.False(WasReady);
@@ -29,7 +29,7 @@ public sealed class ReadinessTests
     }
 
     [Fact]
-    public void Readiness_does_not_wait_for_a_voter_that_the_leader_has_also_lost()
+    public void Readiness_does_not_wait_for_a_voter_that_the_leader_cannot_reach_either()
     {
         RestartWithoutLinkTo(3);
         _world.End(3, keeps: null);
@@ -45,7 +45,7 @@ public sealed class ReadinessTests
     }
 
     [Fact]
-    public void Readiness_waits_at_most_two_minutes_for_a_missing_link()
+    public void Readiness_waits_at_most_two_minutes_for_a_connection_to_another_voter()
     {
         RestartWithoutLinkTo(3);
         _world.Run(118 * Second);

@@ -22,7 +22,7 @@ public sealed class RestartTests
     }
 
     [Fact]
-    public void The_disk_use_in_a_report_includes_the_reserved_space()
+    public void Reported_disk_usage_includes_space_preallocated_for_the_journal()
     {
         var world = SoloWorld.Serving(new() { SegmentBytes = 1 << 20 });
         Assert.Equal(1 << 20, world.Server.ReportEnsemble().Members.Single().State!.DiskBytes);
@@ -33,7 +33,7 @@ public sealed class RestartTests
     /// itself, and the entries that it lost may have added other voters.
     /// </summary>
     [Fact]
-    public void A_sole_voter_under_repair_does_not_treat_its_log_as_committed()
+    public void A_sole_voter_recovering_from_corruption_does_not_treat_its_whole_log_as_committed()
     {
         var world = SoloWorld.Serving();
         world.Client().Create("/last").SendAll();

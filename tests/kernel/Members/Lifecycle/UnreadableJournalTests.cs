@@ -5,7 +5,7 @@ namespace Quorate.Tests.Members;
 public sealed class UnreadableJournalTests
 {
     [Fact]
-    public void A_leader_reads_a_corrupt_record_once_and_then_sends_a_snapshot()
+    public void A_leader_that_hits_a_corrupt_journal_record_during_catch_up_sends_a_snapshot_instead_of_retrying()
     {
         var notes = new List<string>();
         var world = new ServerWorld(3, 0, new(), new() { LogRingEntries = 16 }, (_, text) => notes.Add(text), static _ => { });

@@ -15,7 +15,7 @@ public class EmptyServerTests
     public EmptyServerTests() => _world = new(3, 0, new(), new(), (_, text) => _log.Add(text), static _ => { });
 
     [Fact]
-    public void A_server_that_may_only_join_is_not_counted_for_a_new_cluster()
+    public void No_cluster_is_bootstrapped_if_one_of_its_servers_is_configured_as_join_only()
     {
         for (var id = 1; id <= 3; id++)
             _world.End(id, keeps: null);

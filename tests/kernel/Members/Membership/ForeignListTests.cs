@@ -24,7 +24,7 @@ public sealed class ForeignListTests
     /// to its peers.
     /// </summary>
     [Theory, MemberData(nameof(Clusters))]
-    public void Clones_never_contact_the_originals(int observers, bool isReconfigured, bool hasWildcard)
+    public void Members_of_a_cloned_cluster_never_contact_the_original_cluster(int observers, bool isReconfigured, bool hasWildcard)
     {
         var world = Clone(observers, isReconfigured, hasWildcard);
         Start(world, 1, 2);
@@ -41,7 +41,7 @@ public sealed class ForeignListTests
     }
 
     [Theory, MemberData(nameof(Clusters))]
-    public void The_leader_replaces_all_addresses(int observers, bool isReconfigured, bool hasWildcard)
+    public void The_leader_of_a_cloned_cluster_replaces_all_original_member_addresses(int observers, bool isReconfigured, bool hasWildcard)
     {
         var world = Clone(observers, isReconfigured, hasWildcard);
         Start(world, 1, 2, 3);
@@ -58,7 +58,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void Members_may_exchange_their_addresses()
+    public void The_member_list_is_updated_when_members_restart_with_each_others_addresses()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         SetLines(world, "member-2", "member-3", "member-1");
@@ -73,7 +73,7 @@ public sealed class ForeignListTests
     /// newer list, which holds the addresses that they have just left.
     /// </summary>
     [Fact]
-    public void A_cluster_moves_back_to_its_first_addresses()
+    public void A_cluster_moved_back_to_its_original_addresses_never_contacts_the_interim_ones()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         Start(world, 1, 2);
@@ -90,7 +90,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_reconfigured_member_list_is_kept_if_one_address_matches_a_server_line()
+    public void Addresses_set_by_reconfig_are_kept_if_at_least_one_matches_the_configuration_file()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         SetLines(world, "member-1", "outdated-2", "outdated-3");
@@ -114,7 +114,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_missing_address_comes_from_the_members_file_and_undoes_no_reconfig()
+    public void A_missing_member_address_is_taken_from_the_members_file_without_undoing_a_reconfig()
     {
         var world = Clone(observers: 1, isReconfigured: true);
         foreach (var clone in world.All)
@@ -132,7 +132,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_clone_tells_no_other_clone_the_address_of_its_original()
+    public void A_cloned_member_never_learns_its_originals_address_from_a_peer()
     {
         var world = Clone(observers: 0, isReconfigured: true, hasWildcard: true);
         world[2].Settings = world[2].Settings with { Ensemble = [.. world[2].Settings.Ensemble.Skip(1)] };
@@ -143,7 +143,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_leader_that_removes_itself_leaves_the_addresses_of_the_others_alone()
+    public void A_leader_that_removes_itself_keeps_the_addresses_of_the_remaining_members()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         SetLines(world, "member-1", "member-2", "member-3");
@@ -156,7 +156,7 @@ public sealed class ForeignListTests
 
     [Theory]
     [InlineData(0, false), InlineData(0, true), InlineData(1, false), InlineData(1, true)]
-    public void A_new_disk_among_clones_does_not_contact_the_addresses_in_their_log(int observers, bool isReconfigured)
+    public void A_wiped_member_of_a_cloned_cluster_does_not_contact_the_original_cluster(int observers, bool isReconfigured)
     {
         var world = Clone(observers, isReconfigured);
         world[3].Disk = new();
@@ -168,7 +168,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_server_that_is_added_to_clones_does_not_contact_the_originals()
+    public void A_server_added_to_a_cloned_cluster_does_not_contact_the_original_cluster()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         Start(world, 1, 2);
@@ -185,7 +185,7 @@ public sealed class ForeignListTests
     }
 
     [Fact]
-    public void A_voter_without_its_own_server_line_uses_the_stored_addresses()
+    public void A_voter_not_listed_in_its_own_configuration_uses_the_member_addresses_stored_on_disk()
     {
         var world = Clone(observers: 0, isReconfigured: true);
         world[1].Settings = world[1].Settings with { IsOwnLineStored = true };
@@ -205,7 +205,7 @@ public sealed class ForeignListTests
     [Theory]
     [InlineData("a:2888:3888", "A.:2888:3999", true), InlineData("[::1]:2888:3888", "[::1]:2888", true)]
     [InlineData("a:2888:3888", "a:2889:3888", false), InlineData("[::1]:2888", "[::2]:2888", false), InlineData("", "", false)]
-    public void Addresses_are_compared_by_host_and_peer_port(string line, string listed, bool isSame)
+    public void Clone_detection_compares_addresses_by_host_and_peer_port_only(string line, string listed, bool isSame)
     {
         var settings = new Settings { Ensemble = [new(new(1), line)] };
         Assert.Equal(!isSame, ForeignListRule.IsForeign(settings, [new(new(1), listed), new(new(2), "b:2888")]));

@@ -32,7 +32,7 @@ public sealed class JoinerTests : IDisposable
 
     [Theory]
     [InlineData(false, false, false), InlineData(true, false, true), InlineData(false, true, true), InlineData(true, true, true)]
-    public void A_joiner_serves_only_with_an_observer_line_or_with_reconfig_enabled(bool isObserver, bool isReconfigEnabled, bool serves)
+    public void A_joiner_serves_only_if_configured_as_an_observer_or_if_reconfig_is_on(bool isObserver, bool isReconfigEnabled, bool serves)
     {
         var output = new List<string>();
         var world = WorldWithJoiner(voters: 3, output, new() { ReconfigEnabled = isReconfigEnabled }, isObserver: isObserver);
@@ -47,7 +47,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void The_observer_line_of_another_server_does_not_let_a_joiner_serve()
+    public void A_joining_server_does_not_serve_clients_just_because_another_server_is_configured_as_an_observer()
     {
         var other = new EnsembleMember(new(5), "other:2888", IsObserver: true);
         var world = WorldWithJoiner(voters: 3, [], new(), members => members with { Ensemble = [.. members.Ensemble, other] });
@@ -69,7 +69,7 @@ public sealed class JoinerTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void A_joiner_serves_again_after_a_restart(bool isOrderly)
+    public void A_server_waiting_to_be_added_serves_clients_again_after_a_restart(bool isOrderly)
     {
         var joiner = Join();
         if (isOrderly)
@@ -79,7 +79,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void A_joiner_that_starts_from_a_snapshot_serves_once_it_is_added()
+    public void A_joining_server_restarted_from_a_snapshot_serves_clients_only_after_it_is_added()
     {
         var joiner = Join();
         RestartFromSnapshot(joiner);
@@ -104,7 +104,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void An_empty_disk_serves_under_the_id_of_a_member_only_after_that_member_is_removed()
+    public void A_wiped_member_serves_clients_only_after_its_id_is_removed_from_the_membership()
     {
         var wiped = _trio.OtherFollower;
         wiped.Kill();
@@ -116,7 +116,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void A_joiner_opens_sessions_again_after_another_disk_has_served_under_its_id()
+    public void A_joining_server_can_still_open_sessions_after_another_server_has_used_its_id()
     {
         var output = new List<string>();
         var world = WorldWithJoiner(voters: 3, output);
@@ -143,7 +143,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void The_leader_logs_the_audit_count_of_a_joiner_only_after_the_joiner_exits()
+    public void The_leader_logs_a_joining_servers_expected_audit_count_only_after_that_server_exits()
     {
         var output = new List<string>();
         var world = WorldWithJoiner(voters: 3, output);
@@ -160,7 +160,7 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
-    public void Writes_through_a_joiner_do_not_delay_the_shutdown_of_the_only_member()
+    public void Writes_forwarded_by_a_joining_server_do_not_delay_the_shutdown_of_the_only_member()
     {
         var world = WorldWithJoiner(voters: 1, []);
         world.Connect("writer", 2);
@@ -176,7 +176,7 @@ public sealed class JoinerTests : IDisposable
 
     [Theory]
     [InlineData(true, false, true), InlineData(false, false, false), InlineData(true, true, false)]
-    public void A_joiner_of_a_closed_cluster_serves_only_if_its_ACL_settings_are_as_strict(bool isClosed, bool skipsAcls, bool serves)
+    public void A_joiner_with_weaker_ACL_settings_than_its_cluster_serves_no_clients(bool isClosed, bool skipsAcls, bool serves)
     {
         foreach (var isObserver in (bool[])[true, false])
         {

@@ -73,7 +73,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void Writes_do_not_prolong_the_wait_for_a_server_that_never_starts()
+    public void Client_writes_do_not_extend_a_reconfigs_wait_for_a_new_server_that_never_starts()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         trio.Ensemble.Join();
@@ -114,7 +114,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void An_observer_that_starts_after_it_was_added_serves()
+    public void An_observer_started_only_after_it_was_added_catches_up_and_serves_clients()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Change(trio, Filled(trio), ReconfigHelpers.Line(4, "observer"));
@@ -158,7 +158,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void Removed_members_are_not_needed_once_the_reply_is_sent()
+    public void Removed_members_are_not_needed_for_a_quorum_once_the_reconfig_is_answered()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings, members: 5);
         var leaving = trio.Members.Where(member => !member.Leads).Take(2).ToArray();
@@ -173,7 +173,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_membership_applies_when_it_is_appended_and_is_undone_with_its_entry()
+    public void A_membership_change_takes_effect_when_appended_and_is_reverted_if_its_entry_is_truncated()
     {
         var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
         world.Elect(1);
@@ -192,7 +192,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_reconfig_that_its_leader_could_not_finish_is_finished_by_the_next()
+    public void A_new_leader_completes_a_reconfig_that_the_failed_leader_began()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (old, origin) = (trio.Leader, trio.Follower);
@@ -212,7 +212,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void An_observer_becomes_a_participant_and_back()
+    public void A_voter_demoted_to_observer_and_promoted_again_counts_toward_the_quorum()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var third = trio.OtherFollower;
@@ -239,7 +239,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_member_with_a_wiped_disk_does_not_count_until_it_is_removed_and_added_again()
+    public void A_wiped_member_does_not_count_toward_the_quorum_until_it_is_removed_and_added_again()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (first, second, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
@@ -264,7 +264,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void One_reconfig_accepts_a_new_disk_while_every_write_is_answered()
+    public void A_single_reconfig_readmits_a_wiped_member_without_interrupting_writes()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
@@ -289,7 +289,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_new_leader_with_a_stale_link_to_a_replaced_disk_does_not_readmit_that_disk()
+    public void A_new_leader_does_not_restore_a_replaced_members_old_disk_id_from_a_stale_connection()
     {
         var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
         world.Elect(2);
@@ -313,7 +313,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_new_disk_is_rejected_while_the_other_members_lack_a_majority()
+    public void A_wiped_member_is_not_readmitted_while_the_intact_members_lack_a_majority()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
@@ -338,7 +338,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_server_that_may_join_receives_the_log_although_reconfig_is_disabled()
+    public void A_joining_server_receives_the_log_even_if_reconfig_is_disabled()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings with { ReconfigEnabled = false });
         Filled(trio);
@@ -348,7 +348,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void An_empty_disk_starts_no_new_ensemble_while_the_other_members_are_down()
+    public void A_wiped_member_does_not_bootstrap_a_new_cluster_while_the_other_members_are_down()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Filled(trio);
@@ -370,7 +370,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_server_that_was_down_when_it_was_removed_learns_of_it_and_disturbs_no_member()
+    public void A_server_removed_while_down_learns_of_its_removal_without_forcing_an_election()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var removed = trio.OtherFollower;
@@ -387,7 +387,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void After_a_reconfig_the_address_in_a_server_line_is_tried_only_while_there_is_no_leader()
+    public void A_configured_address_superseded_by_a_reconfig_is_tried_only_while_there_is_no_leader()
     {
         var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
         world.Elect(1);
@@ -399,7 +399,7 @@ public class MembershipChangeTests
     }
 
     [Fact]
-    public void A_member_without_a_leader_also_tries_the_addresses_that_it_hears_of()
+    public void A_member_without_a_leader_also_tries_the_addresses_that_its_peers_announce()
     {
         var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
         world.Elect(1);

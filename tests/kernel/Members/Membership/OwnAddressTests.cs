@@ -11,7 +11,7 @@ public sealed class OwnAddressTests
     private readonly List<string> _notes = [];
 
     [Fact]
-    public void All_members_know_the_addresses_that_others_use()
+    public void A_member_without_a_configured_address_is_listed_under_the_address_that_its_peers_use()
     {
         var world = Found(static (self, line) => line.Id == self ? line with { PeerAddress = "" } : line);
         world.Elect(2);
@@ -20,7 +20,7 @@ public sealed class OwnAddressTests
     }
 
     [Fact]
-    public void Members_that_know_another_by_different_addresses_adopt_the_leaders_list()
+    public void If_configurations_disagree_on_a_members_address_all_members_adopt_the_leaders_list()
     {
         var world = Found(static (self, line) => line with { PeerAddress = line.Id == self ? "" : $"{line.PeerAddress}:by-{self}" });
         world.Elect(1);
@@ -34,7 +34,7 @@ public sealed class OwnAddressTests
     }
 
     [Fact]
-    public void A_member_that_starts_again_keeps_its_listed_address()
+    public void A_member_keeps_the_address_learned_from_its_peers_after_a_restart()
     {
         var world = Found(static (self, line) => line.Id == self ? line with { PeerAddress = "" } : line);
         world.Elect(1);
@@ -45,7 +45,7 @@ public sealed class OwnAddressTests
     }
 
     [Fact]
-    public void A_member_starts_no_ensemble_before_it_knows_its_address()
+    public void A_server_does_not_bootstrap_a_cluster_until_it_knows_its_own_address()
     {
         var world = Found(static (self, line) => line.Id == self ? line with { PeerAddress = "" } : line);
         foreach (var member in world.All)
@@ -89,7 +89,7 @@ public sealed class OwnAddressTests
     [Theory]
     [InlineData("127.0.0.1", true), InlineData("127.9.8.7", true), InlineData("[::1]", true), InlineData("localhost", true)]
     [InlineData("10.0.0.127", false), InlineData("128.0.0.1", false), InlineData("[::7f00:1]", false), InlineData("member-1", false)]
-    public void Only_loopback_addresses_are_out_of_reach_for_other_machines(string host, bool isLoopback) =>
+    public void IsLoopback_matches_only_localhost_and_loopback_IP_addresses(string host, bool isLoopback) =>
         Assert.Equal(isLoopback, HostName.IsLoopback(host));
 
     private static string[] Addresses(Kernel.Server server) => [.. server.MemberList!.Members.Select(static member => member.PeerAddress)];

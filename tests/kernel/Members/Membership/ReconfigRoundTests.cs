@@ -20,18 +20,18 @@ public class ReconfigRoundTests
     }
 
     [Fact]
-    public void A_removal_that_would_leave_no_majority_is_refused()
+    public void Removing_a_member_is_rejected_if_no_majority_of_the_remaining_voters_is_running()
     {
         Reconfig(joining: null, leaving: "2", ErrorCode.NewConfigNoQuorum);
         Assert.Contains(_notes, static note => note.Contains("no majority of the voters in 1 3 from 1 2 3", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void Absent_voters_are_not_added_if_the_running_voters_would_lack_a_majority() =>
+    public void Adding_unreachable_voters_is_rejected_if_the_running_voters_would_lack_a_majority() =>
         Reconfig($"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}", leaving: null, ErrorCode.NewConfigNoQuorum);
 
     [Fact]
-    public void The_failed_member_is_removed_without_a_delay()
+    public void A_reconfig_that_removes_a_failed_member_completes_without_waiting_for_a_timeout()
     {
         _world.Client("operator").Reconfig(null, "3");
         _world.Settle();

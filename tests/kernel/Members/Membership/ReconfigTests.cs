@@ -43,7 +43,7 @@ public class ReconfigTests
     [InlineData("member-4", null, null)]                                     // not a server line
     [InlineData(null, null, "server.1=member-1:2888:3888;2181")]             // only one voter
     [InlineData(null, null, "group.1=1:2:3")]                                // hierarchical quorums are not supported
-    public void An_impossible_ensemble_is_refused(string? joining, string? leaving, string? members)
+    public void A_reconfig_to_an_invalid_membership_fails_with_BadArguments(string? joining, string? leaving, string? members)
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(ErrorCode.BadArguments, Answer(trio, joining, leaving, members));
@@ -53,14 +53,14 @@ public class ReconfigTests
     [Theory]
     [InlineData("server.x=member-4:2888:3888;2181", null)]
     [InlineData(null, "x")]
-    public void An_id_that_is_not_a_number_is_invalid(string? joining, string? leaving)
+    public void A_reconfig_with_a_non_numeric_server_id_fails_with_MarshallingError(string? joining, string? leaving)
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(ErrorCode.MarshallingError, Answer(trio, joining, leaving));
     }
 
     [Fact]
-    public void A_reconfig_that_names_an_older_configuration_is_refused()
+    public void A_reconfig_with_the_wrong_config_version_fails_with_BadVersion()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var version = Convert.ToInt64(trio.Configuration(trio.Follower)[^1]["version=".Length..], 16);
@@ -70,7 +70,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void Only_clients_that_may_write_the_configuration_can_change_it()
+    public void Reconfig_requires_write_permission_on_the_config_znode_unless_ACLs_are_skipped()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var client = trio.Connect(trio.Follower);
@@ -84,7 +84,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void A_closed_ensemble_lets_only_the_super_user_change_the_members()
+    public void With_ClosedRoot_set_only_the_superuser_may_reconfig_even_if_ACLs_are_skipped()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings with { SkipAcl = true, ClosedRoot = true });
         var client = trio.Connect(trio.Follower);
@@ -93,7 +93,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void Absent_voters_can_be_added_while_they_are_not_needed()
+    public void Unreachable_voters_can_be_added_only_if_the_running_voters_remain_a_majority()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(
@@ -103,7 +103,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void New_voters_without_a_running_majority_cannot_take_over()
+    public void A_reconfig_is_rejected_if_a_majority_of_the_new_voters_is_down()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings, members: 5);
         var (leader, down) = (trio.Leader, trio.Members.Where(member => !member.Leads).Take(2).ToArray());
@@ -114,7 +114,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void Only_one_change_runs_at_a_time()
+    public void A_second_concurrent_reconfig_fails_with_ReconfigInProgress()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (first, second) = (trio.Operator(trio.Follower), trio.Operator(trio.OtherFollower));
@@ -126,7 +126,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void The_reply_and_the_znode_show_the_configuration_in_force_with_the_zxid_of_the_change()
+    public void The_reconfig_reply_and_the_config_znode_show_the_new_members_with_the_zxid_as_version()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(
@@ -144,7 +144,7 @@ public class ReconfigTests
     }
 
     [Fact]
-    public void Watches_on_the_configuration_fire()
+    public void A_reconfig_fires_watches_on_the_config_znode_at_every_member()
     {
         using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var watchers = trio.Members.Select(member => trio.Connect(member)).ToArray();

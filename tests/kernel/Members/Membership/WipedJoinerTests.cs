@@ -24,7 +24,7 @@ public class WipedJoinerTests
     [InlineData("observer", 1)]
     // After this long, the server is added before its disk id is known. A local operator may do that only for an observer.
     [InlineData("observer", 10)]
-    public void The_new_disk_becomes_the_member(string role, int electionTimeoutsOfLateFrames)
+    public void A_wiped_server_is_readded_with_its_new_disk_id_despite_stale_frames(string role, int electionTimeoutsOfLateFrames)
     {
         _world.Wait(_world.Settings.HeartbeatInterval);
         _world.Settle(until: () => _world.Flights.Exists(static flight => flight.From.Value == 3));
@@ -50,7 +50,7 @@ public class WipedJoinerTests
     }
 
     [Fact]
-    public void A_server_that_keeps_its_disk_is_added_without_a_delay()
+    public void A_removed_server_that_kept_its_disk_is_added_again_without_delay()
     {
         _world.Client("operator").Reconfig(ReconfigHelpers.Line(3), null);
         _world.Settle();
@@ -58,7 +58,7 @@ public class WipedJoinerTests
     }
 
     [Fact]
-    public void A_server_that_was_down_and_keeps_its_disk_becomes_the_member()
+    public void A_server_added_while_down_has_its_disk_id_recorded_when_it_restarts()
     {
         _world.End(3, keeps: null);
         _world.Client("operator").Reconfig(ReconfigHelpers.Line(3, "observer"), null);

@@ -15,7 +15,7 @@ public class ContainerCleanerTests
     private readonly Tree _tree = new(7);
 
     [Fact]
-    public void A_container_is_deleted_after_its_last_child()
+    public void A_container_is_deleted_once_its_last_child_has_been_deleted()
     {
         Create("/c", EphemeralType.Container);
         var cleaner = Begun(new());
@@ -27,7 +27,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void An_unused_container_is_deleted_only_after_a_configured_time()
+    public void A_container_that_never_had_children_is_deleted_only_after_the_configured_time()
     {
         Create("/c", EphemeralType.Container);
         var cleaner = Begun(new());
@@ -53,7 +53,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void A_ttl_znode_with_children_is_deleted_after_the_last_child()
+    public void An_expired_TTL_znode_is_deleted_only_once_it_has_no_children()
     {
         Create("/t", EphemeralType.Ttl(10));
         Create("/t/k");
@@ -64,7 +64,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void Ordinary_and_ephemeral_znodes_are_never_deleted()
+    public void The_container_cleaner_never_deletes_persistent_or_ephemeral_znodes()
     {
         Create("/p");
         Create("/e", 77);
@@ -74,7 +74,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void No_znode_is_checked_before_the_interval_has_passed()
+    public void The_container_cleaner_does_not_scan_until_its_check_interval_has_elapsed()
     {
         Create("/t", EphemeralType.Ttl(1));
         var cleaner = new ContainerCleaner(new(), new(), _tree);
@@ -108,7 +108,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void No_more_znodes_are_deleted_in_a_minute_than_configured()
+    public void The_container_cleaner_respects_the_configured_deletions_per_minute()
     {
         for (var i = 0; i < 25; i++)
             Create($"/t{i}", EphemeralType.Ttl(1));
@@ -123,7 +123,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void Applying_a_deletion_checks_again_with_the_time_of_the_entry()
+    public void A_container_or_TTL_deletion_is_revalidated_on_apply_using_the_log_entrys_timestamp()
     {
         var container = Create("/c", EphemeralType.Container);
         var ttl = Create("/t", EphemeralType.Ttl(1000));
@@ -137,7 +137,7 @@ public class ContainerCleanerTests
     }
 
     [Fact]
-    public void The_cleaner_finds_what_a_check_of_every_znode_finds()
+    public void The_container_cleaner_selects_the_same_znodes_as_a_brute_force_scan()
     {
         var kind =
             Gen.OneOf(Gen.Const(0L), Gen.Const(EphemeralType.Container), Gen.Long[1, 200_000].Select(EphemeralType.Ttl), Gen.Const(77L));

@@ -13,7 +13,7 @@ public class CutLogTests
         new(3, 0, new() { ReconfigEnabled = true, SkipAcl = true }, new(), static (_, _) => { }, _answers.Add);
 
     [Fact]
-    public void A_leader_that_is_elected_again_does_not_wait_for_entries_that_it_has_lost()
+    public void A_sync_at_a_reelected_leader_does_not_wait_for_entries_truncated_from_its_log()
     {
         var world = World();
         world.Elect(1);
@@ -46,7 +46,7 @@ public class CutLogTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_lost_reconfig_is_decided_again_by_the_next_leader(bool clientStays)
+    public void A_reconfig_whose_entry_was_truncated_is_resubmitted_to_the_next_leader(bool clientStays)
     {
         var world = World();
         world.Elect(1);
@@ -68,7 +68,7 @@ public class CutLogTests
     }
 
     [Fact]
-    public void A_member_that_crashed_and_is_added_again_with_an_empty_disk_takes_part()
+    public void A_crashed_member_that_is_readded_with_an_empty_disk_counts_toward_the_quorum()
     {
         var world = World();
         world.Elect(1);

@@ -12,7 +12,7 @@ public sealed class FairProposalQueueTests
     private readonly FairProposalQueue _turns = new(Leader, bytesMax: 8);
 
     [Fact]
-    public void A_duplicate_of_a_waiting_proposal_is_ignored_and_a_missing_one_is_not()
+    public void A_resent_proposal_is_queued_only_if_it_is_not_already_in_the_queue()
     {
         Assert.True(Keep(Follower, 2));
         Assert.True(Keep(Follower, 2));
@@ -23,7 +23,7 @@ public sealed class FairProposalQueueTests
     }
 
     [Fact]
-    public void Members_and_the_leaders_own_clients_take_turns()
+    public void Proposals_are_dequeued_round_robin_among_the_followers_and_the_leaders_own_clients()
     {
         for (byte ticket = 1; ticket <= 3; ticket++)
             Assert.True(Keep(Follower, ticket));
@@ -33,7 +33,7 @@ public sealed class FairProposalQueueTests
     }
 
     [Fact]
-    public void Only_the_member_that_forwards_too_much_is_refused()
+    public void A_member_that_exceeds_its_queue_limit_is_rejected_without_affecting_other_members()
     {
         for (byte ticket = 1; ticket <= 8; ticket++)
             Assert.True(Keep(Follower, ticket));

@@ -20,7 +20,7 @@ public class ForwardedProposalsTests
     private readonly ForwardedProposals _forwarding = new(new());
 
     [Fact]
-    public void Truncated_proposals_return_to_their_place_between_the_others()
+    public void Proposals_recovered_from_a_truncated_log_are_resent_in_their_original_order()
     {
         Keep(2, 5, 6);
         // Includes duplicates: proposal 3 appears twice in the truncated log, and proposal 5 is already in the list.
@@ -31,7 +31,7 @@ public class ForwardedProposalsTests
     }
 
     [Fact]
-    public void Taking_back_the_proposals_of_a_truncated_log_takes_linear_time()
+    public void Requeuing_the_proposals_of_a_truncated_log_takes_linear_time()
     {
         const int entries = 1 << 16;
         for (var ticket = 1; ticket <= entries; ticket++)
@@ -42,7 +42,7 @@ public class ForwardedProposalsTests
     }
 
     [Fact]
-    public void Dropping_a_moved_session_takes_time_proportional_to_its_own_proposals()
+    public void Dropping_the_proposals_of_a_moved_session_does_not_scan_those_of_other_sessions()
     {
         const int sessions = 1 << 14;
         for (var session = 1; session <= sessions; session++)
@@ -68,7 +68,7 @@ public class ForwardedProposalsTests
     }
 
     [Fact]
-    public void Only_older_attachments_of_a_moved_session_are_dropped()
+    public void When_a_session_moves_only_the_proposals_from_its_earlier_connections_are_dropped()
     {
         Keep(1, 2);
         _forwarding.Enqueue(Proposal(3, session: 8), Instant.Origin);

@@ -17,7 +17,7 @@ public class FullLogTests
     private readonly List<string> _answers = [];
 
     [Fact]
-    public void A_dead_session_is_closed_before_the_commands_that_wait_for_a_full_log()
+    public void Session_expiry_goes_ahead_of_client_writes_that_wait_for_log_space()
     {
         var world = SoloWorld.Serving(limits: Small);
         var (writer, dead) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
@@ -32,7 +32,7 @@ public class FullLogTests
     }
 
     [Fact]
-    public void A_new_session_waits_for_one_request_of_each_other_client()
+    public void A_new_session_is_not_starved_by_a_client_that_keeps_the_log_full()
     {
         var world = SoloWorld.Serving(limits: Small);
         var writer = world.Client(timeout: 40_000);
@@ -52,7 +52,7 @@ public class FullLogTests
     [InlineData(2, 1)]    // the clients of a follower keep the log full
     [InlineData(2, 3)]
     [InlineData(2, 2)]
-    public void Clients_of_every_member_are_served_while_those_of_one_keep_the_log_full(int busy, int calm)
+    public void A_client_that_keeps_the_log_full_does_not_starve_the_clients_of_any_member(int busy, int calm)
     {
         var world = new ServerWorld(3, 0, new(), Small, (_, _) => { }, _answers.Add);
         world.Elect(1);

@@ -79,7 +79,7 @@ public class HousekeepingTests
     [InlineData("/{0}", 12_000, 1 << 30)]
     [InlineData("/{0}/order/9", 40_000, 1 << 30)]
     [InlineData("/{0}", 1 << 20, 80_000)]
-    public void Locks_on_fresh_keys_never_fill_the_server(string key, int znodes, int dataBytes)
+    public void Containers_left_by_unique_lock_paths_never_exhaust_the_tree_limits(string key, int znodes, int dataBytes)
     {
         var world = SoloWorld.Serving(
             limits: new() { Znodes = znodes, DataBytes = dataBytes, FrameBytes = 1 << 17, LogRingBytes = 1 << 19 });
@@ -91,7 +91,7 @@ public class HousekeepingTests
     }
 
     [Fact]
-    public void Empty_containers_are_deleted_before_the_next_round_only_if_there_are_many()
+    public void Empty_containers_are_deleted_ahead_of_the_periodic_cleanup_only_if_there_are_many()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();
@@ -119,7 +119,7 @@ public class HousekeepingTests
     }
 
     [Fact]
-    public void A_write_beyond_a_quota_starts_the_cleaner()
+    public void A_write_that_exceeds_a_quota_triggers_the_deletion_of_empty_containers()
     {
         var world = SoloWorld.Serving(new() { EnforceQuota = true });
         var client = world.Client().Create("/q").Create("/zookeeper/quota/q")
@@ -132,7 +132,7 @@ public class HousekeepingTests
     }
 
     [Fact]
-    public void One_round_deletes_nested_empty_containers_and_stops_at_one_whose_data_was_set()
+    public void Cleanup_deletes_nested_empty_containers_in_one_pass_but_keeps_a_container_with_data()
     {
         var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second });
         var client = LockAndRelease(world.Client(), "/locks/customer/7/order/9").Set("/locks/customer", "checkpoint").SendAll();
@@ -145,7 +145,7 @@ public class HousekeepingTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_proposed_deletion_spares_a_container_that_was_written_or_created_again(bool isCreatedAgain)
+    public void A_container_written_or_recreated_while_its_deletion_is_in_flight_is_not_deleted(bool isCreatedAgain)
     {
         var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second });
         var client = LockAndRelease(world.Client(), "/c").SendAll();
@@ -164,7 +164,7 @@ public class HousekeepingTests
 
     [Theory]
     [InlineData(16), InlineData(1 << 16)]
-    public void A_session_expires_in_time_and_ahead_of_a_backlog_of_containers(int ring)
+    public void A_backlog_of_container_deletions_does_not_delay_session_expiry(int ring)
     {
         var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second }, new() { LogRingEntries = ring });
         world.Client(timeout: 4000).Ephemeral("/dead").SendAll();

@@ -61,7 +61,7 @@ public class RollingLimitTests
     }
 
     [Fact]
-    public void Limits_of_the_leader_apply_to_members_with_smaller_settings()
+    public void Members_with_smaller_size_limits_still_replicate_a_large_write_that_the_leader_accepted()
     {
         var world = World(enlarged: 1);
         world.Connect("c", 1);

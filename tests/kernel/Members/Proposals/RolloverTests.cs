@@ -12,7 +12,7 @@ public class RolloverTests
     private static readonly Limits Tiny = new() { ZxidCounter = 32, LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
     [Fact]
-    public void Clients_notice_only_larger_zxids()
+    public void Zxid_rollovers_neither_fail_requests_nor_disconnect_clients()
     {
         var world = SoloWorld.Serving(limits: Tiny);
         var clients = new[] { world.Client(), world.Client(), world.Client() };
@@ -35,7 +35,7 @@ public class RolloverTests
     }
 
     [Fact]
-    public void A_burst_that_needs_several_terms_is_applied_in_order()
+    public void A_burst_of_writes_that_spans_several_zxid_rollovers_is_applied_in_order()
     {
         var world = SoloWorld.Serving(limits: Tiny);
         var client = world.Client();
@@ -48,7 +48,7 @@ public class RolloverTests
     }
 
     [Fact]
-    public void A_slow_disk_does_not_let_the_counter_wrap()
+    public void The_zxid_counter_does_not_overflow_while_writes_queue_up_behind_a_slow_disk()
     {
         var world = SoloWorld.Serving(limits: Tiny);
         var clients = Enumerable.Range(0, 10).Select(_ => world.Client()).ToArray();
@@ -84,7 +84,7 @@ public class RolloverTests
     }
 
     [Fact]
-    public void A_single_server_keeps_serving_while_it_begins_a_new_term()
+    public void A_standalone_server_keeps_serving_during_a_zxid_rollover()
     {
         var world = SoloWorld.Serving(limits: Tiny);
         var client = world.Client();

@@ -70,7 +70,7 @@ public class UnflushedTests
 
     [Theory]
     [InlineData(ServerState.Serving), InlineData(ServerState.Looking)]
-    public void A_member_flushes_what_it_has_acknowledged_before_it_stops(ServerState state)
+    public void With_forceSync_off_a_member_flushes_all_acknowledged_entries_before_it_shuts_down(ServerState state)
     {
         var replies = new List<string>();
         var world = new ServerWorld(3, 0, Hasty, new(), static (_, _) => { }, replies.Add);
@@ -108,7 +108,7 @@ public class UnflushedTests
     }
 
     [Fact]
-    public void A_member_stops_although_the_others_keep_writing()
+    public void A_follower_completes_its_shutdown_even_while_the_leader_keeps_sending_writes()
     {
         var world = new ServerWorld(3, 0, Hasty, new(), static (_, _) => { }, static _ => { });
         var follower = world[2];
@@ -132,7 +132,7 @@ public class UnflushedTests
     /// consistent earlier state, and serve from it.
     /// </summary>
     [Fact]
-    public void After_a_crash_only_the_newest_writes_may_be_missing()
+    public void With_forceSync_off_a_power_failure_loses_only_the_most_recent_writes()
     {
         for (var seed = 0; seed < 50; seed++)
         {

@@ -28,7 +28,7 @@ public class PostponedExpiryTests
 
     [Theory]
     [InlineData(1), InlineData(3)]
-    public void A_session_expires_after_four_timeouts_although_clients_still_wait(int member)
+    public void A_silent_session_expires_after_four_timeouts_even_if_clients_still_wait_to_connect(int member)
     {
         KeepWaiting(member, true);
         ExpiresAfter(4 * Timeout);
@@ -36,7 +36,7 @@ public class PostponedExpiryTests
 
     [Theory]
     [InlineData(1), InlineData(3)]
-    public void A_session_expires_soon_after_the_wait_has_ended(int member)
+    public void A_postponed_session_expiry_happens_soon_after_the_connection_backlog_clears(int member)
     {
         KeepWaiting(member, true);
         _world.Run(1.5 * Timeout);
@@ -45,7 +45,7 @@ public class PostponedExpiryTests
     }
 
     [Fact]
-    public void An_isolated_member_does_not_postpone_session_expiry()
+    public void A_connection_backlog_at_an_isolated_member_does_not_postpone_session_expiry()
     {
         KeepWaiting(3, true);
         _world.Run(Second);
@@ -54,7 +54,7 @@ public class PostponedExpiryTests
     }
 
     [Fact]
-    public void A_session_whose_client_has_returned_can_be_postponed_anew_by_the_next_leader()
+    public void A_ping_resets_a_sessions_expiry_postponement_count_even_for_the_next_leader()
     {
         KeepWaiting(3, true);
         _world.Run(3.5 * Timeout);
@@ -66,7 +66,7 @@ public class PostponedExpiryTests
 
     [Theory]
     [InlineData(0.2), InlineData(0.9)]
-    public void The_limit_of_three_postponements_carries_over_leader_changes(double timeoutsPerLeader)
+    public void A_leader_change_does_not_reset_the_limit_of_three_expiry_postponements(double timeoutsPerLeader)
     {
         KeepWaiting(3, true);
         _world.Run(Timeout);
@@ -81,7 +81,7 @@ public class PostponedExpiryTests
     }
 
     [Fact]
-    public void The_postponement_count_survives_a_restart_from_a_snapshot()
+    public void A_sessions_expiry_postponement_count_survives_a_restart_from_a_snapshot()
     {
         KeepWaiting(1, true);
         _world.Run(2.5 * Timeout);
@@ -97,7 +97,7 @@ public class PostponedExpiryTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void A_close_is_not_postponed(bool isByOperator)
+    public void A_connection_backlog_does_not_postpone_an_explicit_session_close(bool isByOperator)
     {
         KeepWaiting(1, true);
         _world.Run(1.5 * Timeout);

@@ -9,7 +9,7 @@ namespace Quorate.Tests.Members;
 public class SessionTimeTests
 {
     [Fact]
-    public void A_silent_session_ends_after_its_timeout_with_its_ephemerals()
+    public void A_silent_session_expires_after_its_timeout_and_its_ephemerals_are_deleted()
     {
         var world = SoloWorld.Serving();
         var (silent, other) = (world.Client(timeout: 4000), world.Client(timeout: 40_000));
@@ -47,7 +47,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_shorter_timeout_applies_from_the_first_request_on_the_new_attachment()
+    public void A_shorter_session_timeout_applies_only_after_the_first_request_on_the_new_connection()
     {
         var world = SoloWorld.Serving();
         var owner = world.Client(timeout: 10_000);
@@ -71,7 +71,7 @@ public class SessionTimeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_longer_timeout_survives_a_restart(bool fromSnapshot)
+    public void The_old_longer_session_timeout_survives_a_restart_if_the_client_may_still_rely_on_it(bool fromSnapshot)
     {
         var world = SoloWorld.Serving();
         var owner = world.Client(timeout: 10_000);
@@ -89,7 +89,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void An_appended_write_touches_its_session_before_it_is_committed()
+    public void A_write_renews_its_session_when_it_is_appended_rather_than_when_it_commits()
     {
         var world = SoloWorld.Serving();
         var (client, other) = (world.Client(timeout: 4000), world.Client(timeout: 40_000));
@@ -108,7 +108,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void An_attach_touches_its_session_when_it_is_appended()
+    public void A_reattach_renews_its_session_when_it_is_appended_rather_than_when_it_commits()
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
@@ -123,7 +123,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_wrong_password_does_not_touch_the_session()
+    public void A_reattach_with_a_wrong_password_does_not_renew_the_session()
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
@@ -156,7 +156,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_host_that_is_seconds_late_expires_no_session_with_a_pending_ping()
+    public void A_long_host_pause_does_not_expire_sessions_whose_pings_are_still_unread()
     {
         var world = SoloWorld.Serving();
         var clients = Enumerable.Range(0, 50).Select(_ => world.Client(timeout: 4000)).ToArray();
@@ -177,7 +177,7 @@ public class SessionTimeTests
     [Theory]
     [InlineData(2.5)]
     [InlineData(3.96875)]
-    public void A_pause_that_ends_at_the_deadline_expires_no_session_with_a_pending_ping(double begin)
+    public void A_host_pause_that_ends_exactly_at_the_timeout_does_not_expire_a_session_with_an_unread_ping(double begin)
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
@@ -187,7 +187,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_pause_while_expiries_wait_for_room_in_the_log_expires_no_session_with_a_pending_ping()
+    public void A_host_pause_during_a_backlog_of_expiries_does_not_expire_a_session_with_an_unread_ping()
     {
         var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
         for (var i = 0; i < 300; i++)
@@ -225,7 +225,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_stalled_client_keeps_its_session_only_while_it_pings()
+    public void A_client_that_stops_reading_replies_keeps_its_session_only_while_it_pings()
     {
         var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
@@ -257,7 +257,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void A_throttled_connection_keeps_its_session_for_as_long_as_its_client_reads()
+    public void A_throttled_connection_keeps_its_session_as_long_as_the_client_keeps_reading_replies()
     {
         var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 4000);
@@ -297,7 +297,7 @@ public class SessionTimeTests
 
     [Theory]
     [InlineData(0), InlineData(5)]
-    public void A_throttled_session_is_touched_for_three_of_its_timeouts_after_its_client_last_read(int portions)
+    public void A_throttled_session_is_kept_alive_for_three_timeouts_after_its_client_last_read_a_reply(int portions)
     {
         var world = SoloWorld.Serving(new() { MaxSessionTimeout = TimeSpan.FromHours(17) }, new() { RequestsPerConnection = 4 });
         var client = world.Client(timeout: 4000);
@@ -317,7 +317,7 @@ public class SessionTimeTests
 
     [Theory]
     [InlineData(40, 10), InlineData(60_000, 15)]
-    public void The_stall_timeout_stays_short_even_with_a_session_timeout_of_hours(int longest, int expected) =>
+    public void The_timeout_for_clients_that_stop_reading_replies_is_at_most_15_seconds(int longest, int expected) =>
         Assert.Equal(expected, HostBuffers.StallTimeout(new() { MaxSessionTimeout = TimeSpan.FromSeconds(longest) }).TotalSeconds);
 
     [Fact]
@@ -335,7 +335,7 @@ public class SessionTimeTests
     }
 
     [Fact]
-    public void Passwords_differ_and_cannot_be_derived_from_ids_or_random_numbers()
+    public void Session_passwords_are_unique_and_are_neither_derived_from_the_id_nor_raw_PRNG_output()
     {
         var world = SoloWorld.Serving(seed: 77);
         var passwords = Enumerable.Range(0, 200).Select(_ => Convert.ToHexString(world.Client().Password)).ToList();

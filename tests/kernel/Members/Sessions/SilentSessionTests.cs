@@ -14,7 +14,7 @@ public class SilentSessionTests
     [InlineData(30)]
     [InlineData(20)]
     [InlineData(60)]    // the write must wait for log space
-    public void A_confirmed_write_keeps_its_session_alive_with_a_full_log(int writesBefore)
+    public void An_acknowledged_write_renews_its_session_even_when_the_log_is_full(int writesBefore)
     {
         var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
         var (flood, silent) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
@@ -38,7 +38,7 @@ public class SilentSessionTests
     [InlineData(1000, 1)]
     [InlineData(1000, 2)]
     [InlineData(1 << 16, 1)]
-    public void A_confirmed_write_through_a_follower_keeps_its_session_alive(int ring, int slotsFree)
+    public void A_write_through_a_follower_renews_its_session_even_when_the_log_is_nearly_full(int ring, int slotsFree)
     {
         var world = new ServerWorld(3, 0, new() { SegmentBytes = 64 << 20 }, new() { LogRingEntries = ring }, (_, _) => { }, _ => { });
         world.Elect(1);
@@ -64,7 +64,7 @@ public class SilentSessionTests
     }
 
     [Fact]
-    public void The_pong_of_a_silent_session_waits_until_its_activity_is_committed()
+    public void A_session_recorded_as_silent_gets_no_pong_until_the_entry_that_reactivates_it_commits()
     {
         var answers = new List<string>();
         var world = new ServerWorld(3, 0, new(), new(), (_, _) => { }, answers.Add);

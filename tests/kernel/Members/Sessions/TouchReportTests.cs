@@ -21,7 +21,7 @@ public class TouchReportTests
     private readonly List<string> _answers = [];
 
     [Fact]
-    public void A_lost_touch_report_ends_no_session_although_the_election_timeout_is_longer()
+    public void A_lost_touch_report_is_resent_before_sessions_expire_even_with_a_long_election_timeout()
     {
         var world = World(SlowElections with { MinSessionTimeout = SessionTimeout });
         world.Elect(1);
@@ -38,7 +38,7 @@ public class TouchReportTests
     }
 
     [Fact]
-    public void A_read_at_a_follower_renews_the_session_although_its_connection_closes_before_the_next_report()
+    public void A_read_at_a_follower_renews_the_session_even_if_the_connection_closes_before_the_leader_is_told()
     {
         var world = World(new());
         world.Elect(1);
@@ -56,7 +56,7 @@ public class TouchReportTests
     }
 
     [Fact]
-    public void Later_touches_reach_the_leader_while_all_answers_to_reports_are_lost()
+    public void A_follower_keeps_reporting_active_sessions_even_if_all_responses_from_the_leader_are_lost()
     {
         var world = World(SlowElections with { MinSessionTimeout = SessionTimeout });
         world.Elect(1);
@@ -95,7 +95,7 @@ public class TouchReportTests
     /// The leader must still renew every session in the report, including one that needs no such entry.
     /// </summary>
     [Fact]
-    public void A_touch_report_that_must_wait_renews_all_its_sessions()
+    public void A_touch_report_whose_response_waits_for_log_space_still_renews_all_its_sessions()
     {
         var world = World(new() { ElectionTimeout = 4 * Second, LeaderlessTimeout = 8 * Second, SegmentBytes = 64 << 20 },
             new() { LogRingEntries = 1000 });

@@ -18,7 +18,7 @@ public class UnansweredReportTests
     private ServerWorld World => _zones.World;
 
     [Fact]
-    public void Each_client_is_disconnected_after_two_thirds_of_its_own_timeout()
+    public void A_follower_that_cannot_renew_sessions_disconnects_each_client_after_two_thirds_of_its_timeout()
     {
         var (brief, lasting) = (Connect(1, seconds: 4), Connect(1, seconds: 18));
         Poll(20);
@@ -34,7 +34,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void A_rarely_reading_client_with_a_four_second_timeout_gets_a_second_to_reconnect_elsewhere()
+    public void A_follower_that_cannot_renew_a_4_second_session_leaves_its_client_a_second_to_reconnect_elsewhere()
     {
         // Switching on the simulated link latency temporarily raises the adaptive election timeout. Wait until it is back to normal.
         _zones.Run(40 * Second);
@@ -49,7 +49,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void Brief_contacts_with_the_leader_do_not_reset_the_disconnect_deadline()
+    public void Briefly_reaching_the_leader_does_not_postpone_disconnecting_clients_with_unrenewed_sessions()
     {
         var client = Connect(1, seconds: 12);
         for (var contact = 0; contact < 4; contact++)
@@ -66,7 +66,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void New_clients_are_rejected_until_the_leader_responds_even_if_no_session_is_left_to_report()
+    public void A_follower_that_could_not_renew_sessions_rejects_new_clients_until_the_leader_responds_again()
     {
         Connect(1, seconds: 4);
         LoseReports();
@@ -81,7 +81,7 @@ public class UnansweredReportTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void An_election_or_a_stall_of_all_disks_disconnects_nobody(bool isStall)
+    public void An_election_or_a_stall_of_all_disks_disconnects_no_reading_client(bool isStall)
     {
         Connect(1, seconds: 4);
         Connect(2, seconds: 4).Create("/n", "");
@@ -94,7 +94,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void An_election_timeout_raised_before_the_fault_extends_the_disconnect_deadline()
+    public void An_isolated_follower_keeps_its_clients_longer_if_late_heartbeats_had_raised_its_election_timeout()
     {
         foreach (var seconds in (double[])[0.4, 0.8, 1.2])
         {
@@ -112,7 +112,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void A_deposed_leader_bases_the_disconnect_deadline_on_the_touches_it_recorded_as_leader()
+    public void A_deposed_leader_does_not_immediately_disconnect_clients_whose_sessions_it_renewed_as_leader()
     {
         var client = Connect(3, seconds: 12);
         Poll(20);
@@ -122,7 +122,7 @@ public class UnansweredReportTests
     }
 
     [Fact]
-    public void A_member_that_was_paused_reads_the_response_before_it_disconnects_anybody()
+    public void A_follower_resuming_from_a_pause_reads_the_leaders_pending_response_before_disconnecting_clients()
     {
         var client = Connect(1, seconds: 4);
         client.Get("/");

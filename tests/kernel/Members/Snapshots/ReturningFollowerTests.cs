@@ -47,7 +47,7 @@ public class ReturningFollowerTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void A_follower_that_returns_on_its_replaced_disk_never_serves(bool isWritten, bool hearsHeartbeatFirst)
+    public void A_follower_restarted_on_its_old_disk_after_a_replacement_never_serves(bool isWritten, bool hearsHeartbeatFirst)
     {
         var former = ReplaceDisk(3);
         if (isWritten)
@@ -61,7 +61,7 @@ public class ReturningFollowerTests
     }
 
     [Fact]
-    public void A_member_that_returns_on_its_replaced_disk_commits_no_overwritten_entry()
+    public void A_former_leader_restarted_on_its_old_disk_after_a_replacement_does_not_commit_stale_entries()
     {
         _world.Connect("client", 3);
         _world[1].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [3]);

@@ -12,7 +12,7 @@ namespace Quorate.Tests.Members;
 public class SnapshotInstallTests
 {
     [Fact]
-    public void Entries_that_wait_for_the_disk_do_not_enter_the_segments_after_a_received_snapshot()
+    public void Entries_queued_before_a_snapshot_install_are_not_written_to_the_new_journal_segments()
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1 };
         var world = new ServerWorld(3, 0, settings, new() { LogRingEntries = 16 }, static (_, _) => { }, static _ => { });
@@ -43,7 +43,7 @@ public class SnapshotInstallTests
     }
 
     [Fact]
-    public void A_member_sends_no_snapshot_for_a_repair_while_it_installs_another()
+    public void A_member_does_not_send_its_old_snapshot_to_a_corrupt_peer_while_installing_a_new_one()
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
         var world = new ServerWorld(3, 1, settings, new() { LogRingEntries = 16 }, static (_, _) => { }, static _ => { });
@@ -87,7 +87,7 @@ public class SnapshotInstallTests
     [Theory]
     [InlineData(200_000, true)]
     [InlineData(2_000_000, false)]
-    public void A_member_frees_its_state_early_only_if_the_received_snapshot_does_not_also_fit(int stateBytes, bool isReleased)
+    public void A_follower_frees_its_tree_before_loading_a_snapshot_only_if_memory_is_short(int stateBytes, bool isReleased)
     {
         var world = WithFollowerBehind(stateBytes);
         var former = TreeOf(world[3]);
@@ -98,7 +98,7 @@ public class SnapshotInstallTests
     }
 
     [Fact]
-    public void A_backup_begins_again_when_a_received_snapshot_replaces_its_state()
+    public void A_backup_in_progress_restarts_when_the_member_installs_a_snapshot()
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
         var limits = new Limits { LogRingEntries = 16, SnapshotBytesInFlight = 4096 };
@@ -133,7 +133,7 @@ public class SnapshotInstallTests
     }
 
     [Fact]
-    public void A_member_that_has_released_its_state_serves_no_client_and_takes_no_snapshot()
+    public void A_member_that_freed_its_tree_to_install_a_snapshot_serves_no_clients_and_takes_no_snapshot()
     {
         var told = new List<string>();
         var world = WithFollowerBehind(200_000, told);
@@ -153,7 +153,7 @@ public class SnapshotInstallTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_released_state_is_still_on_the_disk_after_a_crash_or_a_corrupt_snapshot(bool isCorrupt)
+    public void A_follower_that_freed_its_tree_recovers_it_from_disk_if_the_snapshot_install_fails(bool isCorrupt)
     {
         var world = WithFollowerBehind(200_000);
         var logEnd = world[3].Server.LogEnd;
@@ -174,7 +174,7 @@ public class SnapshotInstallTests
     }
 
     [Fact]
-    public void A_read_only_member_serves_reads_again_when_a_snapshot_has_replaced_its_state()
+    public void A_read_only_member_resumes_serving_reads_after_installing_a_snapshot()
     {
         var world = WithFollowerBehind(2_000_000, readOnlyMode: true);
         FinishDiskUntil(world, static follower => follower.Disk.Next.Place.File.Kind == DiskFileKind.Superblock);
@@ -192,7 +192,7 @@ public class SnapshotInstallTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_chunk_that_arrives_after_its_snapshot_was_rejected_does_no_harm(bool isDiskSlow)
+    public void A_follower_still_catches_up_if_more_chunks_arrive_for_a_snapshot_that_it_rejected(bool isDiskSlow)
     {
         var notes = new List<string>();
         var world = new ServerWorld(3, 0, new(), new(), (_, text) => notes.Add(text), static _ => { });

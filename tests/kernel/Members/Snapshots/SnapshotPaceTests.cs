@@ -10,7 +10,7 @@ public class SnapshotPaceTests
 
     [Theory]
     [InlineData(100), InlineData(1000), InlineData(5000)]
-    public void Without_writes_the_duration_does_not_depend_on_the_number_of_batches(int microsecondsPerBatch)
+    public void Without_writes_a_snapshot_takes_the_same_time_at_any_batch_rate(int microsecondsPerBatch)
     {
         var (batches, parts) = Run(TimeSpan.FromMicroseconds(microsecondsPerBatch), entriesPerBatch: 0, entryBytes: 0);
         var milliseconds = batches * microsecondsPerBatch / 1000;
@@ -28,7 +28,7 @@ public class SnapshotPaceTests
     }
 
     [Fact]
-    public void An_urgent_snapshot_part_is_large_and_leaves_the_next_deadline_in_the_future()
+    public void An_urgent_snapshot_writes_a_large_part_immediately_and_schedules_the_next_part_for_later()
     {
         var (pace, now) = (new SnapshotPace(), Instant.Origin);
         pace.TakePart(now, isUrgent: false);

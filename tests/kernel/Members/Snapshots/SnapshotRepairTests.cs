@@ -43,7 +43,7 @@ public class SnapshotRepairTests
     private int Transfers => _notes.Count(static note => note.Member.Value == 3 && note.Text.Contains(Receiving));
 
     [Fact]
-    public void A_restarted_member_logs_how_many_audit_records_a_received_snapshot_may_skip()
+    public void A_member_repaired_from_a_snapshot_logs_how_many_requests_its_audit_log_may_be_missing()
     {
         _world[3].SeesRequests = true;
         BeginTransfer();
@@ -63,7 +63,7 @@ public class SnapshotRepairTests
     }
 
     [Fact]
-    public void Another_sender_takes_over_when_the_first_fails()
+    public void A_corrupt_member_gets_a_snapshot_from_another_peer_if_the_first_sender_fails()
     {
         _world.End(BeginTransfer(), keeps: static () => false);
         AssertRepaired();
@@ -71,7 +71,7 @@ public class SnapshotRepairTests
     }
 
     [Fact]
-    public void Senders_stop_when_the_corrupt_member_is_gone()
+    public void Peers_stop_sending_snapshot_chunks_when_the_corrupt_member_goes_down()
     {
         BeginTransfer();
         Assert.Contains(_notes, IsPortion);
@@ -85,7 +85,7 @@ public class SnapshotRepairTests
     }
 
     [Fact]
-    public void An_incomplete_snapshot_is_deleted_when_a_leader_has_sent_the_entries()
+    public void A_partly_received_snapshot_is_deleted_once_a_leader_has_repaired_the_log_with_entries()
     {
         BeginTransfer();
         _world.Isolate(4);

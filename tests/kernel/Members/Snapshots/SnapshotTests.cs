@@ -18,7 +18,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_finishes_without_further_writes()
+    public void A_snapshot_in_progress_completes_even_if_the_server_is_idle()
     {
         var world = Populated(5000);
         world.Execute(OperatorRequest.Snapshot);
@@ -29,7 +29,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_session_with_many_ephemerals_may_end_during_a_snapshot()
+    public void Closing_a_session_with_many_ephemerals_during_a_snapshot_leaves_the_snapshot_consistent()
     {
         var world = Populated(500);
         var client = world.Client(timeout: 40_000);
@@ -54,7 +54,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_multi_that_is_rolled_back_during_a_snapshot_leaves_it_correct()
+    public void Rolling_back_a_multi_during_a_snapshot_leaves_the_snapshot_consistent()
     {
         var world = Populated(3000);
         var client = world.Client(timeout: 40_000);
@@ -72,7 +72,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void Records_after_a_snapshot_are_kept_if_they_chain_from_it()
+    public void Writes_made_after_a_snapshot_are_replayed_from_the_journal_on_restart()
     {
         var world = Populated(100);
         world.Execute(OperatorRequest.Snapshot);
@@ -84,7 +84,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_server_without_new_data_stops_at_once()
+    public void Shutdown_is_immediate_if_nothing_was_written_since_the_last_snapshot()
     {
         var world = Populated(10);
         world.Execute(OperatorRequest.Snapshot);
@@ -94,7 +94,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void A_stop_saves_new_data_and_closes_every_connection()
+    public void Shutdown_writes_a_snapshot_of_new_data_and_closes_every_connection()
     {
         var world = Populated(2000);
         var client = world.Client();
@@ -167,7 +167,7 @@ public class SnapshotTests
     /// startup, the host would never see the stop.
     /// </summary>
     [Fact]
-    public void A_stop_during_the_start_is_final()
+    public void A_server_told_to_stop_during_startup_stays_stopped()
     {
         for (var completions = 0; ; completions++)
         {
@@ -189,7 +189,7 @@ public class SnapshotTests
     }
 
     [Fact]
-    public void The_journal_is_bounded_by_the_snapshots()
+    public void Periodic_snapshots_keep_the_number_of_journal_segments_bounded()
     {
         var world = SoloWorld.Serving(new() { SegmentBytes = 12 << 10, SnapshotEveryEntries = 50, SnapshotsKept = 2 });
         var client = world.Client();

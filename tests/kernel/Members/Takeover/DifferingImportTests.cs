@@ -20,7 +20,7 @@ public class DifferingImportTests
     [Theory]
     [InlineData("aab", 'a'), InlineData("abb", 'b'), InlineData("abc", 'a'), InlineData("ab", 'a')]
     [InlineData("abbbc", 'b'), InlineData("abbcc", 'a')]
-    public void Members_take_the_state_of_a_majority_or_else_the_leaders(string states, char expected)
+    public void Members_with_differing_imports_adopt_the_majoritys_data_or_else_the_leaders(string states, char expected)
     {
         var world = new TakeoverWorld(Math.Max(3, states.Length), 1, Small);
         var members = states.Select((state, i) => Follow(world, i + 1, state, length: i == 0 ? 140 : 130)).ToArray();
@@ -38,7 +38,7 @@ public class DifferingImportTests
     }
 
     [Theory, InlineData(0), InlineData(1)]
-    public void A_late_member_or_observer_with_a_differing_import_sets_its_data_directory_aside(int observers)
+    public void A_late_member_whose_import_differs_saves_a_copy_of_it_and_adopts_the_clusters_data(int observers)
     {
         var world = new TakeoverWorld(3, 1, Small, observers);
         Follow(world, 1, 'a').TakeOver(1);
@@ -64,7 +64,7 @@ public class DifferingImportTests
     }
 
     [Fact]
-    public void A_member_that_needs_a_snapshot_reports_that_its_import_was_not_compared()
+    public void A_member_that_catches_up_by_snapshot_warns_that_its_import_could_not_be_compared_with_the_clusters()
     {
         var world = new TakeoverWorld(3, 1, Small);
         Follow(world, 1, 'a', leftToTail: 0).TakeOver(1);
@@ -77,7 +77,7 @@ public class DifferingImportTests
     }
 
     [Fact]
-    public void Read_only_mode_serves_no_import_before_the_members_have_agreed()
+    public void Read_only_mode_does_not_serve_imported_data_until_a_majority_has_agreed_on_it()
     {
         var world = new TakeoverWorld(3, 1, Small) { ReadOnlyMode = true };
         var first = Follow(world, 1, 'a');
@@ -125,7 +125,7 @@ public class DifferingImportTests
     /// see it during their initial import. Both paths must give the same result.
     /// </summary>
     [Fact]
-    public void An_orphaned_ephemeral_leaves_the_same_state_wherever_the_import_ends()
+    public void An_orphaned_ephemeral_is_dropped_whether_it_is_imported_or_read_by_log_tailing()
     {
         var world = new TakeoverWorld(3, 1, Small);
         var members = ((int[])[1, 5, 9]).Select((imported, i) =>

@@ -17,7 +17,7 @@ public class TakeoverIdentityTests
     public static MatrixTheoryData<uint, bool, bool> Strangers => new([2, 40], [false, true], [false, true]);
 
     [Theory, MemberData(nameof(Strangers))]
-    public void A_member_of_another_ensemble_is_refused(uint strangersEpoch, bool hasMetItsOwn, bool isWrongDisk)
+    public void After_a_takeover_a_member_of_another_cluster_is_rejected(uint strangersEpoch, bool hasMetItsOwn, bool isWrongDisk)
     {
         var world = new TakeoverWorld(3, 1, Small);
         var own = Ensemble(world, 'A', epoch: 3, 1, 2, 3);
@@ -47,7 +47,7 @@ public class TakeoverIdentityTests
     }
 
     [Fact]
-    public void A_member_that_takes_over_a_second_time_is_refused()
+    public void A_member_that_repeats_the_takeover_on_a_new_disk_does_not_count_toward_the_quorum()
     {
         var world = new TakeoverWorld(3, 1, Small);
         var members = Ensemble(world, 'A', epoch: 3, 1, 2, 3);
@@ -58,7 +58,7 @@ public class TakeoverIdentityTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void A_server_of_another_cluster_with_the_id_of_a_late_member_overwrites_nothing(bool hasMetItsOwn)
+    public void A_server_of_another_cluster_cannot_overwrite_data_by_using_the_id_of_a_member_yet_to_take_over(bool hasMetItsOwn)
     {
         var world = new TakeoverWorld(3, 1, Small);
         var own = Ensemble(world, 'A', epoch: 3, 1, 2);
@@ -73,7 +73,7 @@ public class TakeoverIdentityTests
     }
 
     [Fact]
-    public void A_late_member_does_not_follow_a_cluster_that_lists_another_disk_under_its_id()
+    public void A_member_that_takes_over_late_does_not_join_a_cluster_that_lists_another_disk_under_its_id()
     {
         var world = new TakeoverWorld(3, 1, Small);
         var others = Ensemble(world, 'B', epoch: 40, 1, 2, 3);
@@ -84,7 +84,7 @@ public class TakeoverIdentityTests
     }
 
     [Theory, InlineData(3u), InlineData(50u)]
-    public void A_late_member_completes_a_majority(uint acceptedEpoch)
+    public void A_member_that_takes_over_after_the_others_counts_toward_the_quorum(uint acceptedEpoch)
     {
         var world = new TakeoverWorld(3, 1, Small);
         var members = Ensemble(world, 'A', epoch: 3, 1, 2);
@@ -97,7 +97,7 @@ public class TakeoverIdentityTests
     }
 
     [Fact]
-    public void A_late_member_that_misses_the_first_hello_messages_follows_the_leader()
+    public void A_member_that_takes_over_late_joins_the_cluster_even_if_the_first_Hello_messages_are_lost()
     {
         var world = new TakeoverWorld(3, 1, Small);
         var members = Ensemble(world, 'A', epoch: 3, 1, 2);

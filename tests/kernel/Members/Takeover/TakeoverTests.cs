@@ -27,7 +27,7 @@ public class TakeoverTests
     private static readonly Gen<int[]> Orders = Gen.Shuffle((int[])[1, 2, 3]);
 
     [Fact]
-    public void After_a_takeover_all_members_serve_the_newest_history_of_the_first_majority() =>
+    public void All_members_serve_the_newest_ZooKeeper_history_found_among_the_first_majority_to_take_over() =>
         Gen.Select(Gen.Int[0, 600].Array[80], Gen.Int[2, 40], Plans.Array[3], Orders, Gen.ULong[0, 1000]).Sample(
             static (choices, committed, plans, order, seed) =>
             {
@@ -57,7 +57,7 @@ public class TakeoverTests
             }, iter: 60);
 
     [Theory, InlineData(0), InlineData(200)]
-    public void A_member_that_has_applied_what_a_majority_lacks_takes_the_state_of_the_majority(int uncommitted)
+    public void A_member_that_takes_over_late_discards_imported_transactions_that_the_majority_lacks(int uncommitted)
     {
         var history = Epoch(1, [.. Enumerable.Range(0, 301)]);
         var world = new TakeoverWorld(3, 1, Small);
@@ -72,7 +72,7 @@ public class TakeoverTests
     }
 
     [Theory, InlineData(1, false), InlineData(1, true), InlineData(3, false)]
-    public void A_history_longer_than_the_log_in_memory_is_followed(int size, bool losesPower)
+    public void A_takeover_succeeds_when_ZooKeepers_history_exceeds_the_in_memory_log(int size, bool losesPower)
     {
         var history = Epoch(size == 1 ? 0u : 1, [.. Enumerable.Range(0, 1500)]);
         var world = new TakeoverWorld(size, 1, Small);
@@ -85,7 +85,7 @@ public class TakeoverTests
     }
 
     [Fact]
-    public void The_term_stays_above_the_accepted_epoch_while_an_earlier_epoch_is_still_being_appended()
+    public void The_first_term_exceeds_ZooKeepers_accepted_epoch_even_if_the_takeover_starts_mid_import()
     {
         var world = new TakeoverWorld(1, 1, Small);
         var source = new ZooKeeperMember();
