@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Requests for a read index, which <see cref="ConfirmationRounds"/> confirms.</summary>
+/// <summary>
+/// Handles ReadIndex requests. <see cref="ConfirmationRounds"/> confirms with a quorum that this member is still the leader.
+/// </summary>
 internal sealed partial class Raft
 {
     /// <summary>
@@ -18,13 +20,17 @@ internal sealed partial class Raft
     public ulong RequestReadIndex() => _rounds.Request();
 
     /// <summary>
-    /// Returns whether a frame proves that no later leader had been elected when it was sent. If the sender and this leader form a quorum,
-    /// no round is needed: a later leader needs a vote from one of them, and that voter would have left this term.
+    /// Returns whether the given message proves that no newer leader had been elected when it was sent, so that no confirmation round is
+    /// needed. That holds if the sender is in this leader's term and the two form a quorum: a newer leader would need a vote from one of
+    /// them, and voting would have moved that one to a newer term.
     /// </summary>
     public bool IsConfirmedBy(ServerId from, in PeerMessage message) =>
         IsEstablishedLeader && message.Term == Term && _peers.Find(from, message.Sender.DiskId) is { } peer && _peers.IsQuorumWith(peer);
 
-    /// <summary>Returns whether a member or non-member with this disk id has responded to a round, and counts towards quorums.</summary>
+    /// <summary>
+    /// Returns whether the given server counts towards quorums and has responded to the given confirmation round or a later one. The server
+    /// need not be a member yet, but its disk id must match.
+    /// </summary>
     public bool HasResponded(Member server, ulong round)
     {
         if (_peers.IsSelf(server))

@@ -2,7 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Sends and handles the messages for <see cref="ContradictionCheck"/>.</summary>
+/// <summary>
+/// Sends and handles the messages that determine which member is corrupt when two members disagree on a log entry or state digest. See
+/// <see cref="ContradictionCheck"/>.
+/// </summary>
 internal sealed partial class Raft
 {
     /// <summary>Leader only: tells a member that its entry or state at an index differs from the majority's.</summary>

@@ -14,7 +14,8 @@ internal sealed partial class Raft
 {
     private Term _durableTerm;
     private ServerId _durableVote;
-    private bool _votePending;              // the response to VotedFor waits until the vote is durable
+    // True while the response that grants the vote to VotedFor is held back, because the vote is not durable yet.
+    private bool _votePending;
     private bool _isPreVoting, _isForced;
     private Vote _preVote, _vote;           // this member's votes for itself
 
@@ -61,7 +62,8 @@ internal sealed partial class Raft
         else if (!up && peer == Leader)
             _electionTimer.LeaderLinkClosed(now.Instant);
         else if (up && waitsForElection && _peers.IsMajorityLinked)
-            _electionTimer.BringForward(now.Instant);   // this link may have completed a majority
+            // With this link, a majority may have become reachable, so start the election sooner.
+            _electionTimer.BringForward(now.Instant);
     }
 
     /// <summary>
@@ -82,8 +84,9 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Whether this member may vote for another. An intact sole voter never does: its recovery treats the whole log as committed, and
-    /// another leader could replace those entries (docs/design/consensus.md#the-only-voter).
+    /// Whether this member may vote for another member. A sole voter with an intact log never does. It treats its whole log as committed
+    /// when it restarts, so it must not help to elect a leader that could overwrite those entries
+    /// (docs/design/consensus.md#the-only-voter).
     /// </summary>
     private bool MayVote => !_repair.Target.IsUnknown && !(IsSoleVoter && IsIntact);
 
@@ -137,8 +140,8 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Requests votes once the candidate's own vote is durable. Otherwise a candidate that crashed could be elected for a term in which it
-    /// then votes again.
+    /// Requests votes from the other voters. The candidate's vote for itself must be durable first. Otherwise it could win the election,
+    /// crash, forget its vote, and vote for another candidate in the same term.
     /// </summary>
     private void AskForVotes(ClockReading now, Effects effects)
     {
@@ -184,13 +187,15 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Counts the pre-votes. This member's own may be enough, if it is the only voter before and after a change of the membership.
+    /// Counts the pre-votes, and starts the real election if they form a quorum. This member's own pre-vote is enough if it is the only
+    /// voter in both halves of a joint configuration.
     /// </summary>
     private void CountPreVotes(ClockReading now)
     {
         switch (Outcome(_preVote))
         {
-            case VoteOutcome.Won when !CannotApply:   // the member may have become blocked while it waited for the responses
+            // Check CannotApply again: this member may have become unable to apply entries while it waited for the responses.
+            case VoteOutcome.Won when !CannotApply:
                 Campaign(now, forced: false);
                 break;
             case VoteOutcome.Won or VoteOutcome.Lost:
@@ -199,7 +204,10 @@ internal sealed partial class Raft
         }
     }
 
-    /// <summary>Returns whether a vote request is considered. If not, it is refused without entering its term (thesis §4.2.3).</summary>
+    /// <summary>
+    /// Returns whether to consider the given vote request at all. If not, this member rejects it without adopting the candidate's term, so
+    /// that the candidate cannot disrupt a live leader (thesis §4.2.3).
+    /// </summary>
     private bool ConsidersVoteRequest(ServerId from, in PeerMessage message, ClockReading now)
     {
         var request = VoteRequest.Read(message.Body);
@@ -223,7 +231,8 @@ internal sealed partial class Raft
         {
             VotedFor = from;
             HardStateChanged = true;
-            _electionTimer.ElectionBegan(now.Instant);   // only once, or a duplicate request would count as a failed election
+            // Report the election to the timer only for a new vote. Otherwise a duplicate request would count as a failed election.
+            _electionTimer.ElectionBegan(now.Instant);
         }
         _isPreVoting = false;
         ResetElectionTimer(now);
@@ -258,7 +267,8 @@ internal sealed partial class Raft
                 break;
             case VoteOutcome.Lost:
                 BecomeFollower(Term, default, now);
-                // The votes were split, or another candidate has a better log. The next election settles either soon.
+                // The vote was split, or another candidate has a more up-to-date log. A new election resolves both cases, so start it
+                // early.
                 _electionTimer.BringForward(now.Instant);
                 break;
         }
@@ -285,7 +295,8 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Returns whether there is a live leader other than the candidate. A leader that requests votes itself does not lead any more.
+    /// Returns whether this member knows a live leader other than the given candidate. If the candidate is the known leader, its vote
+    /// request shows that it has stepped down.
     /// </summary>
     private bool HasOtherLeader(ServerId candidate, ClockReading now)
     {
@@ -311,7 +322,9 @@ internal sealed partial class Raft
         return from.Value > Self.Value;
     }
 
-    /// <summary>Follows the sender of a frame that only the leader of this term sends, and restarts the election timer.</summary>
+    /// <summary>
+    /// Accepts the given member as the leader of this term, and restarts the election timer. Called for messages that only a leader sends.
+    /// </summary>
     private void FollowLeader(ServerId from, ClockReading now)
     {
         Invariant.Holds(Role != Role.Leader);

@@ -1,15 +1,15 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Tracks how well followers keep up with the leader. No vote or commit depends on it.</summary>
+/// <summary>Tracks how far followers lag behind the leader. Elections and commits do not depend on this information.</summary>
 internal sealed partial class Raft
 {
-    /// <summary>The number of configured election timeouts by which a synced follower may be behind.</summary>
+    /// <summary>How far a follower may lag and still count as in sync, as a multiple of the configured election timeout.</summary>
     private const int SyncElectionTimeouts = 10;
 
     /// <summary>How many times followers have caught up with this member from the log alone, and how many times from a snapshot.</summary>
     public (long Diff, long Snapshot) Syncs { get; private set; }
 
-    /// <summary>Leader only: the number of committed entries that the slowest linked member is not known to hold.</summary>
+    /// <summary>Leader only: how many committed entries the slowest connected follower has not acknowledged yet.</summary>
     public ulong FurthestBehind
     {
         get
@@ -22,7 +22,10 @@ internal sealed partial class Raft
         }
     }
 
-    /// <summary>Leader only: returns whether a server counts towards quorums, and holds all that was committed a short time ago.</summary>
+    /// <summary>
+    /// Leader only: returns whether the given server is in sync: it is connected, counts towards quorums, and lags behind the commit index
+    /// by no more than <c>SyncElectionTimeouts</c> election timeouts.
+    /// </summary>
     public bool KeepsUp(ServerId id, Instant now) =>
         _peers.Links.IsUp(id) && _peers[id] is { Counts: true } peer
         && peer.Sync.IsWithin(SyncElectionTimeouts * _settings.ElectionTimeout, now);

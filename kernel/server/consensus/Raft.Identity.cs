@@ -3,29 +3,32 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// Decides which servers belong to this cluster. The cluster id changes once after a takeover
-/// (docs/design/takeover.md#identity-after-a-takeover).
+/// Decides which servers belong to this cluster. After a takeover from ZooKeeper, the cluster starts with a provisional id, which a log
+/// entry replaces with the final id (docs/design/takeover.md#identity-after-a-takeover).
 /// </summary>
 /// <remarks>
-/// A server with the provisional id may be a late member, or belong to another cluster. It may follow and vote for members that have the
-/// final id, but they neither follow it nor vote for it. This cannot block an election: the member with the newest log in any majority
-/// holds the entry with the final id, and adopts that id as soon as it sees it in a frame.
+/// A server that still has the provisional id may be a lagging member, or may belong to another cluster. It may follow and vote for members
+/// that have the final id, but they neither follow it nor vote for it. This cannot block an election: in any majority, the member with the
+/// newest log holds the entry with the final id, and adopts that id as soon as it sees it in a frame.
 /// </remarks>
 internal sealed partial class Raft
 {
     /// <summary>Whether this member has taken over from ZooKeeper, and does not know the final id of its ensemble yet.</summary>
     public bool IsProvisional => EnsembleId.IsProvisional(Identity.Ensemble);
 
-    /// <summary>Replaces the provisional id by the final one.</summary>
+    /// <summary>
+    /// Replaces the provisional cluster id, which is used right after a takeover from ZooKeeper, with the given final id.
+    /// </summary>
     public void UseEnsemble(ulong ensemble) => _peers.Identity = Identity with { Ensemble = ensemble };
 
-    /// <summary>Records the membership in the hello message of another server.</summary>
+    /// <summary>Records whether the membership that another server sent in its hello message includes this member.</summary>
     public void RecordMembershipOf(ServerId from, Membership membership) =>
         _peers.Links.RecordHello(from, listsSelf: membership.Includes(Self, Identity.DiskId));
 
     /// <summary>
-    /// Returns whether a server belongs to this cluster. If only one side has the final id, that side's membership must include the other
-    /// side's disk id.
+    /// Returns whether the sender belongs to this cluster. After a takeover from ZooKeeper, one of the two servers may have the final
+    /// cluster id while the other still has the provisional one. In that case, the server with the final id must list the other server,
+    /// with its disk id, as a member.
     /// </summary>
     public bool Recognizes(ServerId from, in PeerIdentity sender)
     {
@@ -52,7 +55,10 @@ internal sealed partial class Raft
         return false;
     }
 
-    /// <summary>Returns whether a kind of frame neither asks for a vote nor brings data.</summary>
+    /// <summary>
+    /// Returns whether this kind of frame is accepted from a member that still has the provisional cluster id. Vote requests and frames
+    /// that carry replicated data are not.
+    /// </summary>
     private static bool IsTakenFromProvisional(PeerKind kind) =>
         kind is PeerKind.Hello or PeerKind.PreVoteResponse or PeerKind.VoteResponse or PeerKind.AppendResponse or PeerKind.HeartbeatResponse
             or PeerKind.SnapshotResponse or PeerKind.RepairRequest or PeerKind.StateQuery or PeerKind.State or PeerKind.DiskResponse;

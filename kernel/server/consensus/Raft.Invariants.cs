@@ -107,7 +107,7 @@ internal sealed partial class Raft
         if (peer.HasOtherDisk)
             return;
 
-        // Entries, commit indexes and rounds must be sent without waiting for the next heartbeat.
+        // The leader must not leave new entries, a new commit index or a new confirmation round unsent until the next heartbeat.
         Invariant.Holds(!MaySend(progress) || _resumeAt == now);
         Invariant.Holds(progress.LastSent.Round == _rounds.Current);
         Invariant.Holds(progress.LastSent.Commit == Committed || progress.LastSent.Commit >= progress.Match);

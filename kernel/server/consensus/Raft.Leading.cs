@@ -2,22 +2,27 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Leaders: replication to followers, their responses, and when to step down.</summary>
+/// <summary>The leader's side of replication: sends entries, handles the followers' responses, and decides when to step down.</summary>
 /// <remarks>
-/// A leader that has not heard a quorum for an election timeout steps down (check-quorum). So does a leader that hears its followers but
-/// commits nothing for two election timeouts (docs/design/consensus.md#leaders-without-progress): heartbeats may arrive where entries do
-/// not. A leader whose own disk flushes nothing can still commit with the disks of the others, until its memory is full of entries that it
-/// must not drop. It transfers leadership before that (S-25, S-34). Neither helps while the disks of a majority stall.
+/// A leader steps down if it has not heard from a quorum for an election timeout (check-quorum). It also steps down if followers respond
+/// but nothing commits for two election timeouts, because a link may deliver heartbeats and still lose entries
+/// (docs/design/consensus.md#leaders-without-progress).
+/// A leader whose own disk is stuck can still commit on its followers' disks, but only until its memory fills with unflushed entries. It
+/// transfers leadership before that happens (S-25, S-34). Neither stepping down nor a transfer helps while a majority of the disks are
+/// stalled.
 /// </remarks>
 internal sealed partial class Raft
 {
-    private readonly List<(LogPosition Previous, LogIndex Last, int EntryBytes, Slice Bytes)> _frames = [];   // written in this batch
+    // The append frames built in this batch, cached so that followers that need the same entries can share them.
+    private readonly List<(LogPosition Previous, LogIndex Last, int EntryBytes, Slice Bytes)> _frames = [];
     private long _framedBytes;
     private Instant _heartbeatAt = Instant.Never;
     private Instant _checkAt = Instant.Never;    // the time of the next check-quorum
-    private Instant _resumeAt = Instant.Never;   // set if the last batch could not send all entries
+    private Instant _resumeAt = Instant.Never;   // when to continue sending, if the last batch reached its byte limit
 
-    /// <summary>The index of the no-op entry of this leader's term. No round is confirmed before it is applied.</summary>
+    /// <summary>
+    /// The index of the no-op entry that begins this leader's term. No read index is confirmed until this entry is applied.
+    /// </summary>
     public LogIndex NoOpIndex { get; private set; } = LogIndex.Max;
 
     /// <summary>Whether this member is an established leader: it has applied the no-op entry of its term.</summary>
@@ -39,7 +44,10 @@ internal sealed partial class Raft
         }
     }
 
-    /// <summary>The time at which the leader's own disk counts as stuck. It is ignored during a transfer.</summary>
+    /// <summary>
+    /// The time at which the leader's own disk counts as stuck unless a flush completes. Never, if a leadership transfer is already in
+    /// progress.
+    /// </summary>
     private Instant DiskStuckAt => IsTransferring ? Instant.Never : _stalls.FlushDeadline(StallTimeout);
 
     /// <summary>
@@ -68,7 +76,9 @@ internal sealed partial class Raft
         foreach (var peer in _peers)
         {
             if (peer.HasOtherDisk)
-                continue;   // if it heard a leader, a server on a replaced disk would accept clients that it can never answer
+                // Send nothing to a server whose disk was replaced. If it heard from a leader, it would accept clients that it can never
+                // serve.
+                continue;
 
             // A probe takes the place of a heartbeat, since the follower responds to both.
             var sendsProbe = peer.Progress is { State: ProgressState.Probe, IsPaused: false };
@@ -110,7 +120,8 @@ internal sealed partial class Raft
 
     private void TickAsLeader(ClockReading now)
     {
-        var through = _electionTimer.AdvanceHorizon(now.Instant);   // everything that was sent before this time has been read
+        // All messages that peers sent before this time have been read, so timeouts are checked against it instead of the current time.
+        var through = _electionTimer.AdvanceHorizon(now.Instant);
         if (through >= _checkAt)
             CheckQuorum(through, now);
         if (Role == Role.Leader)
@@ -137,7 +148,10 @@ internal sealed partial class Raft
             _checkAt = since + ElectionTimeout;
     }
 
-    /// <summary>Records a follower's response. If it renews contact with a majority, the gap is reported to the adaptive timeout.</summary>
+    /// <summary>
+    /// Records that the given follower has responded. If this advances the time at which a majority was last heard from, the interval since
+    /// the previous such time is reported to the adaptive election timeout.
+    /// </summary>
     private void RecordHeard(Peer peer, ClockReading now)
     {
         var before = MajorityHeardAt(now);
@@ -177,7 +191,8 @@ internal sealed partial class Raft
         {
             if (_framedBytes >= _limits.InflightBytes)
             {
-                _resumeAt = now.Instant;   // cap the bytes per batch, since each follower may need different frames
+                // Continue in the next batch. Each follower may need different frames, so the bytes built per batch must be capped.
+                _resumeAt = now.Instant;
                 return;
             }
             if (!Log.Knows(progress.Next.Previous))
@@ -214,7 +229,10 @@ internal sealed partial class Raft
         _ => false,
     };
 
-    /// <summary>Returns a frame with the entries from an index on. Followers at the same index share it, if it fits.</summary>
+    /// <summary>
+    /// Returns an append frame whose entries start at <paramref name="next"/>. Reuses a frame built for another follower in this batch if
+    /// it starts at the same index and is not too large.
+    /// </summary>
     private (LogIndex Last, int EntryBytes, Slice Bytes) GetOrWriteFrame(LogIndex next, int bytesMax, Effects effects)
     {
         var previous = Log.PositionAt(next.Previous);
@@ -230,7 +248,9 @@ internal sealed partial class Raft
         return (writer.Last, writer.EntryBytes, frame);
     }
 
-    /// <summary>Returns whether a follower should learn now that the commit index has advanced or a round has begun.</summary>
+    /// <summary>
+    /// Returns whether a follower needs an immediate heartbeat, because it has not been sent the latest commit index or confirmation round.
+    /// </summary>
     private bool NeedsHeartbeat(Progress progress) =>
         progress.LastSent.Commit < CommitFor(progress) || progress.LastSent.Round < _rounds.Current;
 
@@ -259,7 +279,7 @@ internal sealed partial class Raft
             return;
         var response = AppendResponse.Read(message.Body);
         if (response.Matched > Log.Last || response.Received > Log.Last || response.Round > _rounds.Current)
-            return;   // impossible as a response to this leader
+            return;   // invalid: it acknowledges an entry or round that this leader never sent
         peer.Placement.RecordResponse(response);
         RecordHeard(peer, now);
         var hasCounted = peer.Counts;
@@ -275,7 +295,7 @@ internal sealed partial class Raft
         }
         UpdateProgress(peer.Progress, response, now);
         if (!hasCounted && peer.Counts)
-            Commit();   // it may have acknowledged the last entry while it did not count
+            Commit();   // The follower now counts towards quorums, so the entries that it acknowledged earlier may have reached a majority.
         peer.Acknowledged.Add(response.Acknowledged, Committed);
         UpdateSync(peer, now);
         if (message.Kind == PeerKind.HeartbeatResponse || peer.Progress.IsLossSuspected)
@@ -289,7 +309,8 @@ internal sealed partial class Raft
         if (progress.AdvanceMatch(response.Matched))
         {
             if (progress.State is ProgressState.Journal or ProgressState.Snapshot)
-                _stalls.RecordProgress();   // a voter that catches up is progress too
+                // A follower that is catching up counts as progress, so that the leader does not step down for lack of commits meanwhile.
+                _stalls.RecordProgress();
             Commit();
         }
         if ((response.Flags & ResponseFlags.Rejected) != 0)
@@ -297,7 +318,7 @@ internal sealed partial class Raft
         else if ((response.Flags & ResponseFlags.Full) != 0)
         {
             progress.BecomeProbe(response.Received.Next);
-            progress.IsPaused = true;   // until the next response to a heartbeat
+            progress.IsPaused = true;   // the follower's log is full, so wait for a heartbeat response before retrying
         }
         else if (progress.State == ProgressState.Probe && response.Received >= progress.Next.Previous)
         {
@@ -316,9 +337,11 @@ internal sealed partial class Raft
         if (IsStaleRejection(progress, response.Rejected))
             return;
         if (response.Rejected <= progress.Match)
-            progress.ResetMatch();   // it lost entries that it had acknowledged, and needs them again
+            progress.ResetMatch();   // the follower has lost entries that it had acknowledged, and needs them again
         if (progress.RecordRejection(response.Rejected))
-            _stalls.RecordProgress();   // the search converges, and must not start again with another leader
+            // The search for the last matching entry has advanced. Count that as progress: if this leader stepped down, the next one would
+            // have to restart the search.
+            _stalls.RecordProgress();
         progress.BecomeProbe(SearchAgreement(response.Hint, progress).Next);
     }
 
@@ -339,11 +362,12 @@ internal sealed partial class Raft
         return awaitsResponse && received == progress.ReceivedBefore;
     }
 
-    /// <summary>Sends entries again if the follower has received nothing for a heartbeat interval, and they are known to be lost.</summary>
+    /// <summary>Resends entries if the follower has received none for a heartbeat interval and the entries are known to be lost.</summary>
     /// <remarks>
-    /// On a slow link, responses to older heartbeats arrive while the entries are in transit. A copy for each of them would fill the link.
-    /// Only a response to a round that began after the last append proves a loss (docs/design/consensus.md#lost-appends). A probe is also
-    /// overdue if it has arrived, but the rejection of a late append hides its success.
+    /// On a slow link, responses to older heartbeats arrive while the entries are still in transit. Resending on each such response would
+    /// saturate the link. Only a response to a confirmation round that began after the last append proves a loss
+    /// (docs/design/consensus.md#lost-appends). A probe that did arrive is also resent if the follower's response reported the rejection of
+    /// a delayed append instead of the probe's success.
     /// </remarks>
     private void ResendIfLost(Progress progress, in AppendResponse response)
     {
@@ -351,7 +375,7 @@ internal sealed partial class Raft
         progress.ReceivedBefore = response.Received;
         progress.IsLossSuspected = isOverdue && response.Round <= progress.AppendRound;
         if (progress.IsLossSuspected && _rounds.Requested == progress.AppendRound)
-            RequestReadIndex();   // begins such a round
+            RequestReadIndex();   // start a new confirmation round, whose response will show whether the entries were lost
         if (!isOverdue || progress.IsLossSuspected)
             return;
         if (progress.State == ProgressState.Probe)
@@ -360,13 +384,16 @@ internal sealed partial class Raft
             progress.ProbeAgain();
     }
 
-    /// <summary>Steps back to the last entry up to the hint whose term is not newer. The logs cannot agree after it.</summary>
+    /// <summary>
+    /// Returns the index to probe after a rejected append: the leader's last entry whose index and term do not exceed those of the
+    /// follower's hint. The two logs cannot match after that entry.
+    /// </summary>
     private LogIndex SearchAgreement(in LogPosition hint, Progress progress)
     {
         var index = hint.Index < Log.Last ? hint.Index : Log.Last;
         if (index < Log.Base)
         {
-            // The term of that entry is not in memory any more, so the search goes back in steps that double.
+            // The hinted entry is no longer in memory, so its term is unknown. Search backward in exponentially growing steps instead.
             var back = progress.StepBack();
             return index.Value > back ? new(index.Value - back) : LogIndex.Zero;
         }

@@ -1,14 +1,21 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Round trips between voters, and the handover of a leader with bad links (docs/design/consensus.md#degraded-links).</summary>
+/// <summary>
+/// Measures round-trip times between voters, and transfers leadership away from a leader whose network links are degraded
+/// (docs/design/consensus.md#degraded-links).
+/// </summary>
 internal sealed partial class Raft
 {
     private bool _hasKnownLeader;
 
-    /// <summary>Sends the probes that are due. Call this before <see cref="EndBatch"/>, so that they share its packets.</summary>
+    /// <summary>
+    /// Sends the round-trip probes that are due. Call this before <see cref="EndBatch"/>, so that the probes travel in the same packets as
+    /// the batch's other frames.
+    /// </summary>
     public void ProbeLinks(ClockReading now, Effects effects)
     {
-        // Keep probing after losing the leader: this member may belong to the faster majority that justifies a handover.
+        // Keep probing even after losing contact with the leader. A leader with degraded links hands over only if another voter reaches a
+        // majority faster, and this member may be part of that majority.
         _hasKnownLeader |= Leader != default;
         if (Failure is not null || !_hasKnownLeader || _peers.IsAlone)
             return;
@@ -19,7 +26,7 @@ internal sealed partial class Raft
     public void ProbeReceived(ServerId from, in PeerMessage message, ClockReading now) =>
         _peers.Find(from, message.Sender.DiskId)?.Link.Receive(LinkProbe.Read(message.Body), _links.Load.IsBusy, now.Instant);
 
-    /// <summary>Records that a part of a snapshot was sent.</summary>
+    /// <summary>Adds the bytes of a sent snapshot chunk to the measured load on this member's links.</summary>
     public void RecordSnapshotBytes(int bytes) => _links.Load.RecordCatchUp(bytes);
 
     /// <summary>Returns this member's degraded links to connected voters.</summary>
@@ -50,7 +57,8 @@ internal sealed partial class Raft
             "This member's links to the other voters are degraded. Transferring leadership. "
             + "Check this host's network for packet loss and congestion.");
         BeginTransfer(successor, now);
-        _transfer!.Deadline = now.Instant + ElectionTimeout;   // the configured timeout may be too short for these links
+        // Use the adaptive election timeout, because the configured one may be too short for a transfer over degraded links.
+        _transfer!.Deadline = now.Instant + ElectionTimeout;
         _trace.HandsOverForLinks(successor.Id);
     }
 }

@@ -1,12 +1,12 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// Non-members: servers that are linked with the leader and do not belong to the ensemble. They receive the log and are not counted. A
-/// joining server therefore has the log before it becomes a member, and a removed server learns of its removal.
+/// Replicates the log to non-members: servers that are connected to the leader but are not in the cluster, and do not count towards
+/// quorums. This lets a joining server catch up before it becomes a member, and lets a removed server learn of its removal.
 /// </summary>
 /// <remarks>
-/// Non-members are known only to the leader, not to the log. The next leader finds its own. A non-member never has the id of a member, so
-/// that its responses cannot be taken for the member's.
+/// The set of non-members is kept only in the leader's memory, so each new leader discovers them again. A non-member never has the id of a
+/// member, so its responses cannot be mistaken for that member's.
 /// </remarks>
 internal sealed partial class Raft
 {
@@ -23,15 +23,19 @@ internal sealed partial class Raft
     public Member? FindNonMember(ServerId id) => _peers.FindNonMember(id);
 
     /// <summary>
-    /// Returns whether a member or non-member with this disk id is linked, counts towards quorums, and receives entries from memory.
+    /// Returns whether the given server, which need not be a member, is caught up: it has the given disk id, is connected, counts towards
+    /// quorums, and receives entries from the leader's in-memory log rather than from the journal or a snapshot.
     /// </summary>
     public bool IsSynced(ServerId id, ulong diskId) =>
         id == Self || (_peers[id] is { } peer && peer.Member.DiskId == diskId && _peers.IsSynced(peer));
 
-    /// <summary>Returns whether this leader, or a synced member or non-member, has flushed the log up to an index.</summary>
+    /// <summary>
+    /// Returns whether the given server has flushed the log up to the given index. Returns false for a peer that is not caught up
+    /// (<c>IsSynced</c>).
+    /// </summary>
     public bool HasFlushed(Member server, LogIndex index) =>
         _peers.IsSelf(server) ? _flushed >= index : IsSynced(server.Id, server.DiskId) && MatchOf(server.Id) >= index;
 
-    /// <summary>Returns the last entry that a server is known to hold.</summary>
+    /// <summary>Returns the given server's match index, or zero if the server is unknown.</summary>
     public LogIndex MatchOf(ServerId id) => _peers[id]?.Progress.Match ?? LogIndex.Zero;
 }

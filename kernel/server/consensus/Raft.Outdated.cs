@@ -2,15 +2,20 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Sends and handles the messages for <see cref="OutdatedDiskCheck"/>.</summary>
+/// <summary>
+/// Sends and handles the messages that detect a disk that was rolled back to an older copy (<see cref="OutdatedDiskCheck"/>).
+/// </summary>
 internal sealed partial class Raft
 {
-    /// <summary>Whether this member's disk is an older copy. <see cref="Failure"/> says what to do.</summary>
+    /// <summary>
+    /// Whether this member's disk was rolled back to an older copy. If so, <see cref="Failure"/> tells the operator how to recover.
+    /// </summary>
     public bool IsOutdated => _outdatedDisks.IsOutdated;
 
     /// <summary>
-    /// The end of the log, which is sent first on each link. The largest index if the log may lack entries that this member had
-    /// acknowledged.
+    /// The last log index, as announced in this member's hello message so that peers can detect a disk rollback. If the log may lack
+    /// acknowledged entries for a known reason (it is under repair, or replies do not wait for flushes), this is <c>LogIndex.Max</c>, which
+    /// always passes that check.
     /// </summary>
     public LogIndex AnnouncedEnd
     {
@@ -23,12 +28,15 @@ internal sealed partial class Raft
 
     private bool MayLackEntries => !IsIntact || !_settings.FlushBeforeReply;
 
-    /// <summary>The end of the log, without the entries that this member has appended as a leader before it committed any.</summary>
+    /// <summary>
+    /// The log end to use when checking for a disk rollback. It excludes the entries of this leader's own term until its no-op entry has
+    /// been applied.
+    /// </summary>
     private LogPosition AgreedEnd => Role == Role.Leader && !IsEstablishedLeader ? Log.PositionAt(NoOpIndex.Previous) : Log.LastPosition;
 
     /// <summary>
-    /// Handles the end of another member's log. It is the first message on a link, so an outdated member is detected before its votes and
-    /// responses are counted.
+    /// Checks the last log index in another member's hello message, and notifies that member if its disk was rolled back. The hello is the
+    /// first message on a link, so a rollback is detected before the member's votes and responses are counted.
     /// </summary>
     public void OnHello(ServerId from, in PeerMessage message, LogIndex end, Effects effects)
     {
@@ -54,8 +62,9 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Updates which committed entries the other members have acknowledged. A leader knows them from the responses. A follower knows them
-    /// from the heartbeats of its leader, which may be ahead, so only those up to the end of its own log are used.
+    /// Updates the last committed entry that each peer is known to have flushed, which is used to detect disk rollbacks. A leader learns
+    /// this from append responses. A follower learns it only about its leader, from heartbeats, and uses only entries up to the end of its
+    /// own log.
     /// </summary>
     private void UpdateAcknowledgedEntries()
     {

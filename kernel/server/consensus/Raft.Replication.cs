@@ -28,7 +28,10 @@ internal sealed partial class Raft
 
     private bool AcceptsEntries => Role == Role.Leader && !IsTransferring;
 
-    /// <summary>The last entry that is both applied and flushed. Up to it, only slow followers may need the log in memory.</summary>
+    /// <summary>
+    /// The last entry that may be evicted from memory, because it is both applied and flushed. Entries up to it are kept only as a cache
+    /// for slow followers.
+    /// </summary>
     private LogIndex Droppable => Applied < _flushed ? Applied : _flushed;
 
     /// <summary>
@@ -45,12 +48,16 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Returns whether the leader can append a housekeeping entry, which may use the reserve that client proposals leave free.
+    /// Returns whether the leader can append a housekeeping entry, such as a session expiry. Unlike client proposals, these entries may use
+    /// the log space that is reserved for housekeeping.
     /// </summary>
     public bool HasRoomForHousekeeping(int length) =>
         AcceptsEntries && Log.HasRoom(length + ReservedBytes, Droppable, NoOpEntries) && !SeemsFull(Failpoint.UpkeepFull);
 
-    /// <summary>Returns whether an entry fits in the ring without using the housekeeping reserve.</summary>
+    /// <summary>
+    /// Returns whether an entry of the given length fits in the in-memory log without using the space reserved for the leader's
+    /// housekeeping entries, such as session expiries.
+    /// </summary>
     public bool HasRoomBesideHousekeeping(int length) =>
         Log.HasRoom(length + HousekeepingBytes + ReservedBytes, Droppable, HousekeepingEntries + NoOpEntries);
 
@@ -91,7 +98,7 @@ internal sealed partial class Raft
     /// 4. The follower crashes, which leaves a committed entry on a minority.
     /// Comparing terms is not enough either: a third leader can bring the original entry back, and it must then be written again.
     /// So a truncation also lowers the position that the journal's pending flush will report (<see cref="IReplica.Truncating"/>).
-    /// Guarded by StaleFlushTests, and the planted bug TruncatedCountsAsFlushed.
+    /// Guarded by StaleFlushTests. A truncation also lowers the index already flushed (planted bug TruncatedCountsAsFlushed).
     /// </remarks>
     public void Flushed(LogIndex through, Term term)
     {
@@ -103,14 +110,15 @@ internal sealed partial class Raft
         Commit();
     }
 
-    /// <summary>Records that the server has applied the entries up to an index.</summary>
+    /// <summary>Records that the server has applied all entries up to the given index.</summary>
     public void AppliedThrough(LogIndex index)
     {
         Invariant.Holds(index <= Committed);
         Invariant.Holds(index >= Applied);
         Applied = index;
         ApplyMemberships();
-        // Without followers, evict entries early. Keep unflushed ones: a member under repair applies entries before writing them.
+        // A standalone server has no followers to cache entries for, so evict them once they are applied. Unflushed entries must stay: a
+        // member under repair can apply entries before it has written them to disk.
         if (_peers.IsAlone || TryConsume(Failpoint.EvictEntries))
             Log.DropThrough(Droppable);
     }

@@ -2,7 +2,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>A member whose log begins with the transactions of a ZooKeeper server (docs/design/takeover.md).</summary>
+/// <summary>
+/// Imports a ZooKeeper server's transactions as the beginning of this member's log, for a takeover (docs/design/takeover.md).
+/// </summary>
 /// <remarks>
 /// A ZooKeeper epoch has one leader, like a Raft term. The imported logs are therefore valid Raft logs, and an ordinary election picks the
 /// most up-to-date log of a majority. However, ZooKeeper's files do not record which transactions were committed.
@@ -10,25 +12,32 @@ namespace Quorate.Kernel.Consensus;
 internal sealed partial class Raft
 {
     /// <summary>
-    /// The number of newest transactions that do not count as committed, so that a leader can still replace them. By default a ZooKeeper
-    /// server has at most 1,000 requests outstanding.
+    /// How many of the newest imported ZooKeeper transactions are treated as uncommitted, so that a leader can still replace them. This is
+    /// well above the 1,000 requests that a ZooKeeper server may have outstanding by default.
     /// </summary>
     public const int UncommittedImports = 4096;
 
-    /// <summary>Whether this member still follows ZooKeeper. It has no links, and starts no election.</summary>
+    /// <summary>
+    /// Whether this member is still importing transactions from ZooKeeper. Meanwhile it does not connect to other members or start
+    /// elections.
+    /// </summary>
     public bool IsImporting { get; private set; }
 
     /// <summary>
-    /// Whether the imported state is not the ensemble's (docs/design/takeover.md#imports-that-differ). Until it is discarded, the member
-    /// votes, but accepts no entries and starts no election.
+    /// Whether the state imported from ZooKeeper turned out to differ from the cluster's (docs/design/takeover.md#imports-that-differ).
+    /// Until that state is discarded, this member still votes, but accepts no entries and starts no election.
     /// </summary>
     public bool IsImportRejected { get; private set; }
 
-    /// <summary>Whether the last committed entry is a transaction of ZooKeeper, whose commitment is only assumed.</summary>
+    /// <summary>
+    /// Whether the last committed entry was imported from ZooKeeper. Such an entry is only assumed to be committed, because ZooKeeper's
+    /// files do not record commits.
+    /// </summary>
     private bool IsCommitAssumed => Log.ChainAt(Committed) == Chain.OfImport(Committed);
 
     /// <summary>
-    /// Appends a transaction, whose body the caller writes before it calls <c>Log.Seal</c>. Returns an empty span while there is no room.
+    /// Appends an entry for an imported ZooKeeper transaction. The caller writes the body into the returned span and then calls
+    /// <c>Log.Seal</c>. Returns an empty span if the in-memory log is full.
     /// </summary>
     public Span<byte> BeginImport(Term epoch, int length)
     {
@@ -41,13 +50,16 @@ internal sealed partial class Raft
         return [];
     }
 
-    /// <summary>Commits all transactions, because ZooKeeper has continued them in a later epoch.</summary>
+    /// <summary>
+    /// Commits all transactions imported so far. Called when ZooKeeper's log continues in a later epoch, which shows that ZooKeeper
+    /// committed them.
+    /// </summary>
     public void CommitImports() => CommitThrough(Log.Last);
 
-    /// <summary>Enters a term, unless this member knows a later one.</summary>
+    /// <summary>Becomes a follower without a leader, and advances to the given term if it is newer than the current one.</summary>
     public void Reach(Term term, ClockReading now) => BecomeFollower(term > Term ? term : Term, default, now);
 
-    /// <summary>Begins to take part in elections.</summary>
+    /// <summary>Ends the import from ZooKeeper, and starts taking part in elections.</summary>
     public void EndImport(ClockReading now, Effects effects)
     {
         IsImporting = false;
@@ -55,7 +67,9 @@ internal sealed partial class Raft
         Tick(now, effects);
     }
 
-    /// <summary>Gives up the imported state, and the leadership if this member has it.</summary>
+    /// <summary>
+    /// Marks the state imported from ZooKeeper as rejected, so that it will be discarded, and steps down if this member is the leader.
+    /// </summary>
     public void RejectImport(string reason, ClockReading now)
     {
         if (IsImportRejected)
@@ -66,14 +80,19 @@ internal sealed partial class Raft
         BecomeFollower(Term, Role == Role.Follower ? Leader : default, now);
     }
 
-    /// <summary>Puts this member under repair, because it is about to lose a log that it may have acknowledged.</summary>
+    /// <summary>
+    /// Puts this member under repair before its log is discarded, because it may have acknowledged entries in that log. Returns the
+    /// position up to which the log must be restored.
+    /// </summary>
     public RepairTarget RequireRepair()
     {
         _repair.RequireWholeLog();
         return _repair.Target;
     }
 
-    /// <summary>Continues with an empty log, once the superblock has the repair target.</summary>
+    /// <summary>
+    /// Discards the rejected import and continues with an empty log. The repair target must already be stored in the superblock.
+    /// </summary>
     public void DiscardImport(ClockReading now)
     {
         Invariant.Holds(IsImportRejected && !IsIntact && Role == Role.Follower);

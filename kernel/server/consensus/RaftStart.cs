@@ -2,13 +2,13 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The recovered state from which Raft resumes after a start. The log is already loaded.</summary>
+/// <summary>The state recovered from disk with which Raft starts. It excludes the log, which is loaded beforehand.</summary>
 internal readonly record struct RaftStart
 {
-    /// <summary>The identity of the member in its frames.</summary>
+    /// <summary>The cluster id, disk id and format version that the member puts in the header of every frame.</summary>
     public required PeerIdentity Identity { get; init; }
 
-    /// <summary>The key with which the member proves its acknowledgements (<see cref="AcknowledgedEntry"/>).</summary>
+    /// <summary>The HMAC key with which the member signs its acknowledgements (<see cref="AcknowledgedEntry"/>).</summary>
     public required UInt128 ProofKey { get; init; }
 
     /// <summary>The membership in force at <see cref="Applied"/>. Later ones are read from the entries in the log.</summary>
@@ -21,7 +21,10 @@ internal readonly record struct RaftStart
     /// <summary>The last applied entry. All later ones are in the log.</summary>
     public required LogIndex Applied { get; init; }
 
-    /// <summary>Whether the stored state proves that this server was not a member at any time before <see cref="Membership"/>.</summary>
+    /// <summary>
+    /// Whether the stored state proves that no membership older than <see cref="Membership"/> included this server. This distinguishes a
+    /// server that is waiting to join from one that was removed.
+    /// </summary>
     public bool WasNeverMember { get; init; }
 
     /// <summary>The last entry that the member may have acknowledged and then lost.</summary>

@@ -2,7 +2,9 @@ namespace Quorate.Kernel.Frontend;
 
 internal sealed partial class Front
 {
-    /// <summary>Checks the state after <see cref="UpdateFlowControl"/> (docs/design/invariants.md).</summary>
+    /// <summary>
+    /// Checks the frontend's invariants. They hold at the end of a step, after <see cref="UpdateFlowControl"/> (docs/design/invariants.md).
+    /// </summary>
     public void CheckInvariants()
     {
         Connections.CheckInvariants();
@@ -35,7 +37,10 @@ internal sealed partial class Front
         Expiry.CheckBaseline();
     }
 
-    /// <summary>Checks that a connection does not outlive its session, its attachment, or read-only mode.</summary>
+    /// <summary>
+    /// Checks that the given connection's session still exists and is still bound to it, and that a read-only connection exists only in
+    /// read-only mode.
+    /// </summary>
     private void CheckSessionOf(Connection connection)
     {
         Invariant.Holds(!connection.IsReadOnly || _readOnly.IsOffered);

@@ -53,25 +53,27 @@ internal sealed partial class Front
     /// <summary>The open connections.</summary>
     public Connections Connections { get; }
 
-    /// <summary>The requests of the connections, in their order.</summary>
+    /// <summary>Processes each connection's requests in order.</summary>
     public Pipeline Pipeline { get; }
 
-    /// <summary>The connections that wait for <see cref="ProposeNext"/>.</summary>
+    /// <summary>The connections that are queued to propose a write or handshake. <see cref="ProposeNext"/> serves them in turn.</summary>
     public ConnectionsWaitingToPropose WaitingToPropose { get; }
 
     /// <summary>The watches that the connections have set.</summary>
     public WatchRegistry Watches { get; }
 
-    /// <summary>The touches that keep sessions alive.</summary>
+    /// <summary>Records client activity (touches), which keeps sessions alive.</summary>
     public Touches Touches { get; }
 
-    /// <summary>The session timers of a leader. <see cref="Touches"/> renews them, and the member takes the expired sessions.</summary>
+    /// <summary>
+    /// The session expiry timers, used only on a leader. <see cref="Touches"/> renews them, and the member polls them for expired sessions.
+    /// </summary>
     public Expiry Expiry { get; } = new();
 
-    /// <summary>The touches to report to the leader, if it is another member.</summary>
+    /// <summary>The session activity that this member must report to the leader. Unused while this member is the leader.</summary>
     public TouchReports TouchReports { get; }
 
-    /// <summary>The bodies of large replies.</summary>
+    /// <summary>The cache of large encoded reply bodies.</summary>
     public ReplyCache Replies { get; }
 
     /// <summary>The memory budget for clients.</summary>
@@ -86,7 +88,7 @@ internal sealed partial class Front
     /// <summary>The number of connections, unanswered requests and watches.</summary>
     public int ItemCount => Connections.Count + Connections.Unanswered + Watches.Count;
 
-    /// <summary>The work so far for reads, watches and frames, in bytes touched.</summary>
+    /// <summary>The total work spent on reads, watches and frames, measured in bytes touched as a clock-free proxy for CPU time.</summary>
     public long Work => Pipeline.ReadWork + _watchTable.Work.Bytes + Connections.Work.Bytes;
 
     /// <summary>The time of the next <see cref="Tick"/>. Session timers are not included.</summary>
@@ -111,15 +113,20 @@ internal sealed partial class Front
     /// <summary>Returns whether a connection is open, and has sent nothing yet.</summary>
     public bool AwaitsHandshake(ConnectionId id) => Connections.Find(id) is { State: ConnectionState.Fresh };
 
-    /// <summary>Closes a connection that <see cref="AwaitsHandshake"/> without a reply, so that its client tries another member.</summary>
+    /// <summary>
+    /// Closes a new connection that has not sent its handshake yet (<see cref="AwaitsHandshake"/>). No reply is sent, so that the client
+    /// tries another member.
+    /// </summary>
     public void Reject(ConnectionId id, Effects effects)
     {
         Statistics.ConnectionsRejected++;
         Connections.Close(Connections.Find(id)!, effects);
     }
 
-    /// <summary>Handles a frame of a client. Frames of connections that are closed or closing are dropped.</summary>
-    /// <remarks><paramref name="isHashed"/> says that the frame comes from <see cref="AuthPackets"/>.</remarks>
+    /// <summary>Handles a frame received from a client. The frame is dropped if its connection is closed or closing.</summary>
+    /// <remarks>
+    /// <paramref name="isHashed"/> is true if <see cref="AuthPackets"/> has already removed or hashed the password in the frame.
+    /// </remarks>
     public void Frame(ConnectionId id, ReadOnlySpan<byte> frame, ClockReading now, Effects effects, bool isHashed = false)
     {
         Connections.Now = now;
@@ -150,7 +157,7 @@ internal sealed partial class Front
         Connections.CountBuffers(connection, effects);
     }
 
-    /// <summary>Handles a sasl packet that the host has evaluated.</summary>
+    /// <summary>Handles the result of a SASL authentication step, which the host has performed for a client's SASL packet.</summary>
     public void Sasl(ConnectionId id, ReadOnlySpan<byte> step, ClockReading now, Effects effects)
     {
         Connections.Now = now;
@@ -195,7 +202,10 @@ internal sealed partial class Front
         Connections.Close(connection, effects);
     }
 
-    /// <summary>Records that a client does not read its replies. Only its admitted reads are still answered.</summary>
+    /// <summary>
+    /// Records that a client has stopped reading its replies. Its reads that were already admitted are still answered, but no new ones are
+    /// admitted.
+    /// </summary>
     public void Stalled(ConnectionId id)
     {
         if (Connections.Find(id) is { } connection)
@@ -209,7 +219,7 @@ internal sealed partial class Front
             _throttle.Progressed(connection);
     }
 
-    /// <summary>Records that a client reads its replies again, and continues with its requests.</summary>
+    /// <summary>Records that a stalled client has caught up on reading its replies, and resumes processing its requests.</summary>
     public void Drained(ConnectionId id, ClockReading now, Effects effects)
     {
         Connections.Now = now;
@@ -231,7 +241,10 @@ internal sealed partial class Front
         Connections.Closed(id);
     }
 
-    /// <summary>Sends delayed events, ends handshakes that timed out, and touches the sessions of throttled connections.</summary>
+    /// <summary>
+    /// Sends the delayed watch events that are due, closes connections whose handshake timed out, and keeps the sessions of throttled
+    /// connections alive.
+    /// </summary>
     public void Tick(ClockReading now, Effects effects)
     {
         Connections.Now = now;
@@ -240,7 +253,10 @@ internal sealed partial class Front
         _throttle.Tick();
     }
 
-    /// <summary>Ends a step: adjusts the write window to the applied entries, and resumes reading from connections.</summary>
+    /// <summary>
+    /// Updates flow control at the end of a step: frees the write window space of applied entries, and resumes reading from throttled
+    /// connections if the load has dropped.
+    /// </summary>
     public void UpdateFlowControl(Effects effects)
     {
         _writeWindow.Advance(Connections.Now.Instant);
@@ -289,8 +305,8 @@ internal sealed partial class Front
     }
 
     /// <summary>
-    /// Closes the connection of a session whose touch the leader refused; the client learns the session's state when it connects again. If
-    /// the client has already done so, the refusal concerns the previous attachment, and the new connection stays open.
+    /// Closes a session's connection because the leader rejected its keep-alive (touch). The client learns the session's state when it
+    /// reconnects. If it has already reconnected, the rejection refers to its old connection, and the new one stays open.
     /// </summary>
     public void TouchRefused(SessionId session, Effects effects)
     {
@@ -304,24 +320,31 @@ internal sealed partial class Front
             Connections.Close(connection, effects);
     }
 
-    /// <summary>Sends the replies that waited for this confirmation round or an earlier one.</summary>
+    /// <summary>
+    /// Sends the ping and sync replies that were waiting for the given ReadIndex round, or an earlier one, to be confirmed.
+    /// </summary>
     public void Confirmed(ulong round, Effects effects)
     {
         Touches.Confirm(round);
         Pipeline.AnswerConfirmed(effects);
     }
 
-    /// <summary>Sends only the pongs up to a confirmed round, because syncs still wait for entries.</summary>
+    /// <summary>
+    /// Sends the ping replies that were waiting for the given confirmation round or an earlier one. Syncs are not answered yet, because
+    /// they must also wait for the read index to be applied.
+    /// </summary>
     public void PongsConfirmed(ulong round, Effects effects)
     {
         Touches.ConfirmPongs(round);
         Pipeline.AnswerConfirmed(effects);
     }
 
-    /// <summary>Whether watches of closed connections, or their free slots, are left to be removed in the next batch.</summary>
+    /// <summary>
+    /// Whether the next batch has cleanup to do: removing the watches of closed connections, or releasing the watch table's free slots.
+    /// </summary>
     public bool HasUnusedWatches => Connections.HasUnusedWatches || Budget.HasSlotsToRelease;
 
-    /// <summary>Keeps the cache of large replies within its limits. Call this only while no effect refers to it.</summary>
+    /// <summary>Trims the reply cache to its limits. Call this only when no pending effect refers to a cached reply body.</summary>
     public void TrimReplies() => Replies.Trim(Budget.Free);
 
     /// <summary>Begins a batch, and resumes the connections that exhausted their read quota in the previous batch.</summary>
@@ -341,8 +364,8 @@ internal sealed partial class Front
     }
 
     /// <summary>
-    /// Closes every connection and clears all waiting requests, because this member no longer serves clients or has missed changes that
-    /// clients watch (docs/design/snapshots.md#installed-snapshots).
+    /// Closes every connection and discards all waiting requests. Used when this member stops serving clients, or has installed a snapshot
+    /// and so cannot fire watches for the changes that it skipped (docs/design/snapshots.md#installed-snapshots).
     /// </summary>
     /// <param name="effects">Receives the effects.</param>
     /// <param name="exceptLeaderless">
@@ -355,11 +378,11 @@ internal sealed partial class Front
         WaitingToPropose.Clear();
         Touches.Clear();
         if (exceptLeaderless)
-            return;   // read-only clients may wait for reads
+            return;   // keep the pending reads, since read-only clients are still connected
         Pipeline.ClearReads();
     }
 
-    /// <summary>Returns whether a connection has the identities that the settings require; null if it is closed.</summary>
+    /// <summary>Returns whether the given connection has authenticated as the settings require, or null if it is closed.</summary>
     public bool? HasLoggedIn(ConnectionId id) =>
         Connections.Find(id) is { IsGone: false } connection ? _authentication.HasLoggedIn(connection) : null;
 
@@ -443,7 +466,8 @@ internal sealed partial class Front
         {
             var frame = reader.Buffer(out _);
             var isHashed = reader.Bool();
-            _throttle.Answered(connection, frame.Length, effects);   // Dispatch counts the frame again, by its kind
+            // remove it from the unanswered count, or Dispatch would count it twice
+            _throttle.Answered(connection, frame.Length, effects);
             if (connection.State is ConnectionState.Established or ConnectionState.ReadOnly)
                 Dispatch(connection, frame, isHashed, effects);
         }

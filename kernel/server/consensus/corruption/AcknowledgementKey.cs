@@ -3,21 +3,23 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The key with which a member makes and checks the tags of its <see cref="AcknowledgedEntry"/> values.</summary>
+/// <summary>
+/// The secret key with which a member computes and verifies the HMAC tags of its own acknowledgements (<see cref="AcknowledgedEntry"/>).
+/// </summary>
 /// <remarks>
-/// Every acknowledgement needs a tag, since any entry may be the only one missing from an older copy of the disk. Creating the HMAC costs
-/// more than computing a tag, so it is created once, lazily. A standalone server never needs it.
+/// The tags are used to detect a disk rollback. Every acknowledgement needs one, since a rollback may lose just a single entry. Creating
+/// the HMAC object costs more than computing a tag, so it is created once, on first use. A standalone server never needs it.
 /// </remarks>
 internal sealed class AcknowledgementKey(UInt128 key)
 {
     private const int PositionBytes = 12, KeyBytes = 16;
 
-    private IncrementalHash? _hmac;   // lives as long as the server; a finalizer frees it
+    private IncrementalHash? _hmac;   // never disposed: it lives as long as the server, and a finalizer frees it
 
-    /// <summary>Creates the proof for an entry.</summary>
+    /// <summary>Returns an acknowledgement of the given entry, with an HMAC tag that proves that this member issued it.</summary>
     public AcknowledgedEntry Prove(LogIndex index, Term term) => new(index, term, TagOf(index, term));
 
-    /// <summary>Returns whether a proof was made with this key.</summary>
+    /// <summary>Returns whether the given acknowledgement's HMAC tag was computed with this key.</summary>
     public bool HasProved(in AcknowledgedEntry entry) => entry.Tag == TagOf(entry.Index, entry.Term);
 
     private ulong TagOf(LogIndex index, Term term)

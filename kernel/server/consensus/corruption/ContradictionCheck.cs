@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The side of a contradiction that a majority of the voters is on.</summary>
+/// <summary>Which member a majority of the voters agrees with when the leader's log and a follower's log contradict each other.</summary>
 internal enum MajoritySide : byte
 {
     Unknown,
@@ -8,14 +8,18 @@ internal enum MajoritySide : byte
     Follower,
 }
 
-/// <summary>Counts the voters on each side when logs contradict each other. A member stops only if a majority contradicts it.</summary>
+/// <summary>
+/// Decides by majority which member is corrupt when two logs contradict each other. A member stops only if a majority of the voters
+/// disagrees with it.
+/// </summary>
 /// <remarks>
-/// If index and term of two entries agree but their chain values differ, one of the two members is corrupt, and they cannot tell which. The
-/// follower therefore withholds its acknowledgement, the leader counts, and the side that a majority contradicts stops
-/// (docs/design/consensus.md#contradicting-members). Otherwise a leader with a corrupt entry could stop its followers one by one.
+/// If two entries have the same index and term but different chained checksums, one of the two members is corrupt, and they cannot tell
+/// which. The follower therefore withholds its acknowledgement, and the leader counts the voters on each side
+/// (docs/design/consensus.md#contradicting-members). If followers simply trusted the leader, a leader with a corrupt entry could stop them
+/// one by one.
 /// <para>
-/// The report of one member never stops another: the reporting member may be the corrupt one, or an intruder that knows the secret of the
-/// ensemble. The report only makes this member query the others. Each voter counts with its latest response over its own link.
+/// A report from a single member never stops another member: the reporter may be the corrupt one, or an attacker who knows the cluster
+/// secret. The report only makes this member query the other voters directly, and count the latest response of each.
 /// </para>
 /// </remarks>
 internal sealed class ContradictionCheck(PeerTracker peers)
@@ -24,7 +28,9 @@ internal sealed class ContradictionCheck(PeerTracker peers)
 
     private readonly bool[] _contradictedBy = new bool[byte.MaxValue + 1];
 
-    /// <summary>Whether the latest comparisons of a majority contradict this member.</summary>
+    /// <summary>
+    /// Whether a majority of the voters, and at least two, last reported a log entry or state digest that contradicts this member's.
+    /// </summary>
     public bool IsContradictedByMajority
     {
         get
@@ -38,7 +44,10 @@ internal sealed class ContradictionCheck(PeerTracker peers)
     /// <summary>Records whether another member's entry or state digest contradicts this member's.</summary>
     public void RecordComparison(ServerId from, bool contradicts) => _contradictedBy[from.Value] = contradicts;
 
-    /// <summary>Leader only: returns whether a majority has acknowledged the leader's entry at an index, or contradicts its log.</summary>
+    /// <summary>
+    /// Leader only: returns <c>Leader</c> if a majority has acknowledged the leader's entry at the given index, <c>Follower</c> if a
+    /// majority contradicts the leader's log, and otherwise <c>Unknown</c>.
+    /// </summary>
     public MajoritySide FindMajority(LogIndex index)
     {
         var voters = peers.Membership.VoterSpan;

@@ -3,11 +3,12 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// Tracks this member's repair target, and the repair requests that it serves for others (docs/design.md#corrupt-members).
+/// Tracks the repair of logs that lost entries to corruption: how far this member's own log must be restored, and which other members have
+/// asked it for entries (docs/design.md#corrupt-members).
 /// </summary>
 internal sealed class LogRepair(EntryLog log, SeededRandom random)
 {
-    private readonly bool[] _awaitsJournal = new bool[byte.MaxValue + 1];   // by the id of a member that has requested entries
+    private readonly bool[] _awaitsJournal = new bool[byte.MaxValue + 1];   // indexed by the id of the member that requested a repair
 
     /// <summary>The last entry that this member may have acknowledged and lost.</summary>
     public RepairTarget Target { get; private set; }
@@ -15,10 +16,13 @@ internal sealed class LogRepair(EntryLog log, SeededRandom random)
     /// <summary>This member's <see cref="AppendResponse.RepairToken"/>.</summary>
     public ulong Token { get; private set; }
 
-    /// <summary>Whether the target is known, and the log does not reach it yet.</summary>
+    /// <summary>Whether this member knows up to which entry its log must be restored, and the log does not reach that entry yet.</summary>
     public bool LacksEntries => !Target.IsNone && !Target.IsUnknown && !Target.IsReachedAt(log.LastPosition);
 
-    /// <summary>The position that a candidate's log is compared with: the target until the log reaches it, then the log's end.</summary>
+    /// <summary>
+    /// The position that a candidate's log must reach to get this member's vote: the repair target while lost entries are still missing,
+    /// and otherwise the end of the log.
+    /// </summary>
     public LogPosition VotingPosition => Target.IsNone || Target.IsReachedAt(log.LastPosition) ? log.LastPosition : Target.Position;
 
     public void Restore(RepairTarget target)
@@ -27,17 +31,21 @@ internal sealed class LogRepair(EntryLog log, SeededRandom random)
         Token = target.IsUnknown ? random.Next() | 1 : 0;
     }
 
-    /// <summary>Extends the target to the present end of the log, which is about to be lost.</summary>
+    /// <summary>Raises the repair target to the current end of the log, because the whole log is about to be discarded.</summary>
     public void RequireWholeLog() => Target = Target.And(RepairTarget.Until(log.LastPosition));
 
-    /// <summary>Ends the repair once the flushed log reaches the target, or holds what a later leader put in its place.</summary>
+    /// <summary>
+    /// Ends the repair once the flushed log reaches the repair target, or holds entries with which a newer leader replaced the lost ones.
+    /// </summary>
     public void OnFlushed(LogIndex flushed)
     {
         if (!Target.IsNone && Target.IsReachedAt(log.PositionAt(flushed)))
             Target = RepairTarget.None;
     }
 
-    /// <summary>Ends the repair if the leader has returned this member's token.</summary>
+    /// <summary>
+    /// Ends the repair if the leader's heartbeat echoes this member's repair token, which means that this member has caught up.
+    /// </summary>
     public void OnHeartbeat(ulong repairedToken)
     {
         if (repairedToken == 0 || repairedToken != Token)
@@ -46,7 +54,10 @@ internal sealed class LogRepair(EntryLog log, SeededRandom random)
         Token = 0;
     }
 
-    /// <summary>Returns whether this member has the entries that another member has lost, and they continue that member's log.</summary>
+    /// <summary>
+    /// Returns whether this member can serve the given repair request: it has the entries that the requester lost, and its log does not
+    /// conflict with the requester's last entry.
+    /// </summary>
     public bool CanServe(in RepairRequest request, LogIndex committed)
     {
         if (request.Last.Index >= request.Target.Index || request.Target.Index > log.Last)
@@ -57,7 +68,9 @@ internal sealed class LogRepair(EntryLog log, SeededRandom random)
         return !log.Knows(request.Last.Index) || log.PositionAt(request.Last.Index) == request.Last;
     }
 
-    /// <summary>Returns whether the entries that the server reads from the journal for a member are for its repair.</summary>
+    /// <summary>
+    /// Returns whether the pending journal read for the given member serves a repair request rather than normal replication.
+    /// </summary>
     public bool AwaitsJournal(ServerId member) => _awaitsJournal[member.Value];
 
     public void SetAwaitsJournal(ServerId member, bool awaits) => _awaitsJournal[member.Value] = awaits;

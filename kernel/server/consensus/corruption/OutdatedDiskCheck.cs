@@ -2,7 +2,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The check for a disk that is an older copy of itself, such as a restored snapshot of a virtual machine.</summary>
+/// <summary>Detects that a member's disk was rolled back to an older copy, for example by restoring a virtual machine snapshot.</summary>
 /// <remarks>
 /// Its member has forgotten entries that it had acknowledged, and perhaps votes. If it took part, it could help to elect a leader
 /// without these entries. It is refused, as a member with an empty disk is.
@@ -28,18 +28,19 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
     private static readonly TimeSpan UnprovedWarningInterval = TimeSpan.FromMinutes(1);
 
     private AcknowledgementKey _key = new(0);
-    private AcknowledgedEntry _newestProof;   // most responses repeat it
+    private AcknowledgedEntry _newestProof;   // cached, because most responses acknowledge the same entry again
     private LogIndex _provedSinceStart;       // the highest index that this process has acknowledged
     private Instant _nextUnprovedWarningAt;
 
-    /// <summary>Whether this member's disk is an older copy.</summary>
+    /// <summary>Whether this member's disk was found to have been rolled back to an older copy.</summary>
     public bool IsOutdated { get; private set; }
 
     public void Restore(UInt128 proofKey) => _key = new(proofKey);
 
     /// <summary>
-    /// Proves that this member's disk holds the log up to an index. There is no proof if the entry's term is not in memory any more, or if
-    /// the member acknowledges before it flushes: then a crash can lose acknowledged entries.
+    /// Returns an acknowledgement of the log up to the given index, with an HMAC tag that can later prove a disk rollback. The tag is
+    /// omitted if the entry's term is no longer in memory. It is also omitted if this member acknowledges before flushing, because an
+    /// ordinary crash could then look like a rollback.
     /// </summary>
     public AcknowledgedEntry Prove(LogIndex index)
     {
@@ -53,7 +54,10 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
         return _newestProof;
     }
 
-    /// <summary>Checks the end of another member's log. Returns true, after a warning, if its disk is an older copy.</summary>
+    /// <summary>
+    /// Returns true, and logs a warning, if the given peer's log ends before a committed entry that it had acknowledged, which means that
+    /// its disk was rolled back.
+    /// </summary>
     public bool CheckPeer(Peer peer, LogIndex end)
     {
         peer.Acknowledged.RecordLogEnd(end);
@@ -67,8 +71,9 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
     }
 
     /// <summary>
-    /// Checks another member's notice that this member, whose log ends at <paramref name="end"/>, had acknowledged an entry. Returns true,
-    /// and sets <see cref="IsOutdated"/>, if the notice proves that the entry was lost.
+    /// Checks another member's claim that this member once acknowledged <paramref name="entry"/>, although its log now ends at
+    /// <paramref name="end"/>. Returns true, and sets <see cref="IsOutdated"/>, if the claim proves that this member's disk was rolled
+    /// back.
     /// </summary>
     public bool CheckNotice(ServerId from, in AcknowledgedEntry entry, in LogPosition end, Instant now)
     {

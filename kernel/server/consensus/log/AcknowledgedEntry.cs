@@ -2,10 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>An entry that a member has flushed, with the member's proof.</summary>
+/// <summary>A member's acknowledgement that it has flushed an entry, with an HMAC tag as proof that the member issued it.</summary>
 /// <remarks>
-/// Only the member itself can make and check the proof: the key lies in its superblock and is never sent. An older copy of the disk has the
-/// same key.
+/// Only the member itself can compute and verify the tag: the key is stored in its superblock and never sent. A disk that was rolled back
+/// still has the key, so peers can return an acknowledgement to prove to the member that it has lost entries.
 /// </remarks>
 /// <param name="Index">The index of the entry. The member had flushed all entries up to it.</param>
 /// <param name="Term">The term of the entry; default if there is no proof.</param>

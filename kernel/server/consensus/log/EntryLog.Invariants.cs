@@ -2,10 +2,15 @@ namespace Quorate.Kernel.Consensus;
 
 internal sealed partial class EntryLog
 {
-    /// <summary>Returns the body of an entry in memory without counting a visit.</summary>
+    /// <summary>
+    /// Returns the body of an in-memory entry without incrementing <c>Visits</c>, so that invariant checks do not count as work.
+    /// </summary>
     public ReadOnlySpan<byte> PeekBody(LogIndex index) => _bytes.AsSpan(_headers[SlotOf(index)].Offset, _headers[SlotOf(index)].Length);
 
-    /// <summary>Checks that the bodies follow each other in the ring without overlapping, and that the totals match them.</summary>
+    /// <summary>
+    /// Checks that the entry bodies follow each other in the ring buffer without overlapping, and that the cumulative byte counts match
+    /// their lengths.
+    /// </summary>
     public void CheckInvariants()
     {
         Invariant.Holds(Base <= Last && Count <= _entriesMax && Count <= _headers.Length);

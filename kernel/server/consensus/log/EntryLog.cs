@@ -3,16 +3,16 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// The recent log: the newest entries in memory. Bodies are in one ring of bytes, headers in another, both bounded. The oldest entries may
-/// be dropped once they are applied. If the ring is full of entries that are not applied, proposals wait
-/// (docs/design/proposals.md#room-in-the-log).
+/// Holds the newest log entries in memory, in two bounded ring buffers: one for bodies and one for headers. The oldest entries may be
+/// evicted once they are applied. While the log is full of unapplied entries, proposals wait (docs/design/proposals.md#room-in-the-log).
 /// </summary>
 /// <remarks>
-/// A body is contiguous: if it does not fit before the end of the ring, it begins at the start. When the log becomes empty, the ring
-/// begins again at its start, so a server that is never far behind uses only the first part of it. The arrays start small and grow on
-/// demand, which never changes what fits. An entry larger than the whole ring, from a leader with larger limits, fits alone.
+/// A body is always contiguous: if it does not fit before the end of the ring, it is placed at the start. An empty log also restarts at
+/// offset 0, so a server that keeps up uses only the first part of the ring. The arrays start small and grow on demand; capacity depends on
+/// the limits, not on their current size. A leader with larger limits may send an entry larger than the whole ring, which is accepted when
+/// the log is empty.
 /// <para>
-/// A single member drops entries as soon as they are applied. With other members, they stay until their space is needed, since a follower
+/// A standalone server evicts entries as soon as they are applied. In a cluster, entries stay until their space is needed, since a follower
 /// may still need them: see <see cref="TryMakeRoom"/>.
 /// </para>
 /// </remarks>
@@ -20,10 +20,12 @@ namespace Quorate.Kernel.Consensus;
 /// <param name="extraSmallEntries">The number of small entries that fit beyond these sizes.</param>
 internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
 {
-    /// <summary>The largest size of a small entry in bytes.</summary>
+    /// <summary>The bytes reserved for each small entry, that is, each no-op or housekeeping entry.</summary>
     public const int SmallBytes = 256;
 
-    /// <summary>The numbers of small entries reserved for leaders' no-op entries and for housekeeping.</summary>
+    /// <summary>
+    /// How many entries the log reserves space for: leaders' no-op entries, and housekeeping entries such as session expiries.
+    /// </summary>
     public const int NoOpEntries = 256, HousekeepingEntries = 256;
 
     private const int InitialHeaders = 64, InitialBytes = 8 << 10;
@@ -55,7 +57,7 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
 
     public Term LastTerm { get; private set; }
 
-    /// <summary>The chain value after the newest entry.</summary>
+    /// <summary>The chained checksum of the log up to and including the newest entry.</summary>
     public ulong LastChain { get; private set; }
 
     public WallTime LastTime { get; private set; }
@@ -64,7 +66,9 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
 
     public int Count => (int)(Last.Value - Base.Value);
 
-    /// <summary>The number of header accesses, for <see cref="Server.Work"/>.</summary>
+    /// <summary>
+    /// The number of entry headers accessed so far. It contributes to <see cref="Server.Work"/>, a clock-free measure of processing time.
+    /// </summary>
     public long Visits { get; private set; }
 
     public Entry this[LogIndex index]
@@ -84,13 +88,18 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
         }
     }
 
-    /// <summary>Returns the total size of the bodies after an index, which may be <see cref="Base"/>.</summary>
+    /// <summary>Returns the total body size of all entries that follow the given index. The index may be <see cref="Base"/>.</summary>
     public long BytesAfter(LogIndex index) => BytesThrough(Last) - BytesThrough(index);
 
-    /// <summary>Returns whether the position of an entry is known: the entry is in memory, or at <see cref="Base"/>.</summary>
+    /// <summary>
+    /// Returns whether the term and checksum of the entry at the given index are available: the entry is in memory or at
+    /// <see cref="Base"/>.
+    /// </summary>
     public bool Knows(LogIndex index) => index >= Base && index <= Last;
 
-    /// <summary>Returns the chain value after an entry that is in memory or at <see cref="Base"/>.</summary>
+    /// <summary>
+    /// Returns the chained checksum of the log up to the given index, which must be in memory or equal to <see cref="Base"/>.
+    /// </summary>
     public ulong ChainAt(LogIndex index) => HeaderOrBase(index).Chain;
 
     /// <summary>Returns the term of an entry that is in memory or at <see cref="Base"/>.</summary>
@@ -103,7 +112,7 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
         return new(index, head.Term, head.Chain);
     }
 
-    /// <summary>Removes all entries. The log continues after an entry that a snapshot covers.</summary>
+    /// <summary>Removes all entries, and restarts the log after the given entry, typically the last one that a snapshot covers.</summary>
     public void Reset(LogIndex index, Term term, ulong chain, WallTime time)
     {
         (Base, Last, LastTerm, LastChain, LastTime) = (index, index, term, chain, time);
@@ -125,9 +134,9 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
     }
 
     /// <summary>
-    /// Makes room for an entry of <paramref name="length"/> bytes, and keeps <paramref name="headersToKeepFree"/> further headers free,
-    /// but no bytes for them. Drops the oldest entries if necessary, up to <paramref name="droppable"/>.
-    /// Returns false if that is not enough.
+    /// Evicts the oldest entries, at most up to <paramref name="droppable"/>, until an entry of <paramref name="length"/> bytes fits with
+    /// <paramref name="headersToKeepFree"/> header slots to spare. No body bytes are reserved for those slots. Returns false if the entry
+    /// still does not fit.
     /// </summary>
     public bool TryMakeRoom(int length, LogIndex droppable, int headersToKeepFree = 0)
     {
@@ -163,7 +172,7 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
         return _bytes.AsSpan(offset, length);
     }
 
-    /// <summary>Completes the last appended entry after its body was written.</summary>
+    /// <summary>Completes the last appended entry by computing its chained checksum. Call this after writing its body.</summary>
     public void Seal()
     {
         Invariant.Holds(Count > 0);
@@ -186,7 +195,7 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
             _begin = HeaderInRing(Base.Next).Offset;
     }
 
-    /// <summary>Truncates the log after <paramref name="index"/>, where another leader's log differs.</summary>
+    /// <summary>Removes all entries after <paramref name="index"/>, for example because they conflict with a new leader's log.</summary>
     public void TruncateAfter(LogIndex index)
     {
         Invariant.Holds(Knows(index));
@@ -249,7 +258,7 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
         return ref HeaderInRing(index);
     }
 
-    /// <summary>Returns the header of an entry in memory. The access counts as work.</summary>
+    /// <summary>Returns the header of an in-memory entry, and counts the access in <c>Visits</c>.</summary>
     private ref EntryHeader HeaderInRing(LogIndex index)
     {
         Visits++;
@@ -259,8 +268,8 @@ internal sealed partial class EntryLog(Limits limits, int extraSmallEntries = 0)
     private int SlotOf(LogIndex index) => (int)(index.Value & (ulong)(_headers.Length - 1));
 
     /// <summary>
-    /// Returns the offset for a body if the oldest body is at <paramref name="begin"/>, or −1 if there is no room. One byte always stays
-    /// free, so that a full ring differs from an empty one.
+    /// Returns the ring offset at which a new body of the given length fits, or −1 if there is no space. <paramref name="begin"/> is the
+    /// offset of the oldest body to keep. One byte always stays free, so that a full ring can be told from an empty one.
     /// </summary>
     private int FindOffsetFor(int length, int begin)
     {

@@ -1,35 +1,41 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// The time that a leader records in its entries, and how far a member can trust it (docs/design/statemachine.md#leader-time).
+/// Chooses the timestamps of a leader's entries, and detects wall-clock jumps so that they do not expire znodes early
+/// (docs/design/statemachine.md#leader-time).
 /// </summary>
 /// <remarks>
-/// A leader whose clock is far behind the log's timestamps cannot tell which is wrong. It follows its clock, so that a wrong timestamp does
-/// not persist. If the clock was wrong, correcting it makes new znodes look old. Every member therefore compares entry timestamps with its
-/// monotonic clock, and excludes forward jumps (leaps) from a znode's age.
+/// A leader whose clock is far behind the log's timestamps cannot tell which of the two is wrong. It uses its clock, so that a wrong
+/// timestamp does not persist. But if the clock was wrong and is later corrected, znodes written in the meantime suddenly look old. Every
+/// member therefore compares entry timestamps with its monotonic clock, and excludes forward jumps (leaps) from a znode's age.
 /// </remarks>
 internal sealed class LeaderTime
 {
-    /// <summary>If the clock is behind the log by at most this many milliseconds, timestamps stand still until it catches up.</summary>
+    /// <summary>
+    /// If the wall clock is behind the last entry's timestamp by at most this many milliseconds, new entries reuse that timestamp until the
+    /// clock catches up. If it is further behind, timestamps jump back to the clock.
+    /// </summary>
     public const long WaitMax = 20 * 60_000;
 
     /// <summary>
-    /// The smallest forward jump that counts as a leap, in milliseconds. Timestamps only step back by more than <see cref="WaitMax"/>, so
-    /// the later correction is always large enough to detect.
+    /// The smallest forward jump of the timestamps, in milliseconds, that is treated as a clock jump. Any backward jump exceeds
+    /// <see cref="WaitMax"/>, so the forward jump that later corrects it is always above this threshold.
     /// </summary>
     private const long LeapMin = WaitMax / 2;
 
     /// <summary>
-    /// How long a member assumes that it may have missed a leap. Without a limit, frequent restarts would keep znodes with long TTLs from
-    /// ever expiring.
+    /// For how long after a restart or snapshot installation a member delays the expiry of old znodes, because it may have missed a forward
+    /// clock jump. Without this limit, frequent restarts would keep znodes with long TTLs from ever expiring.
     /// </summary>
     private static readonly TimeSpan SuspicionMax = TimeSpan.FromHours(1);
 
-    private ClockReading? _reference;   // the entry since the last leap whose time was furthest behind the monotonic clock
+    // The baseline for detecting forward clock jumps: the arrival time and timestamp of one entry. Of the entries since the last jump, it
+    // is the one whose timestamp lagged furthest behind the monotonic clock.
+    private ClockReading? _reference;
     private Instant _observedSince, _steadySince;
     private double _leapMilliseconds;
 
-    /// <summary>Returns the time of the entry that follows one with the time <paramref name="last"/>.</summary>
+    /// <summary>Returns the timestamp for a new entry. <paramref name="last"/> is the timestamp of the previous entry.</summary>
     public WallTime Next(WallTime last, ClockReading now)
     {
         var behind = last.Milliseconds - now.Wall.Milliseconds;
@@ -38,25 +44,32 @@ internal sealed class LeaderTime
         return time;
     }
 
-    /// <summary>Compares the time of a new entry, which follows one at <paramref name="previous"/>, with the monotonic clock.</summary>
+    /// <summary>
+    /// Detects a forward clock jump by comparing a new entry's timestamp with the monotonic clock. <paramref name="previous"/> is the
+    /// timestamp of the previous entry.
+    /// </summary>
     public void Observe(WallTime previous, WallTime time, Instant now)
     {
         if (_reference is not { } reference)
         {
-            // The clock may have been corrected while this member was down. An initial state has no time.
+            // Use the previous entry's timestamp as the baseline, to detect a clock jump that happened while this member was down. A new
+            // log has no previous timestamp.
             reference = new(now, previous == default ? time : previous);
             _observedSince = _steadySince = now;
         }
         var leap = (double)time.Milliseconds - reference.Wall.Milliseconds - (now - reference.Instant).TotalMilliseconds;
-        // Small steps forward add up, as when a member that was cut off gets many entries at once.
+        // Keep the baseline after a small forward step, so that many small steps add up to a detectable jump. That happens when a member
+        // receives many entries at once after a partition.
         _reference = leap is > 0 and < LeapMin ? reference : new(now, time);
         if (leap < LeapMin)
             return;
         _steadySince = now;
-        _leapMilliseconds += leap + LeapMin;   // an entry that arrives late makes its leap look smaller
+        _leapMilliseconds += leap + LeapMin;   // add a margin, because a delayed entry makes the jump look smaller than it was
     }
 
-    /// <summary>Records that a snapshot has taken the place of entries, whose times this member never sees.</summary>
+    /// <summary>
+    /// Resets clock jump detection after a snapshot is installed, because this member never sees the timestamps of the skipped entries.
+    /// </summary>
     public void SkipEntries() => _reference = null;
 
     /// <summary>
@@ -68,7 +81,7 @@ internal sealed class LeaderTime
     /// <param name="now">The clocks of this leader.</param>
     public bool ConfirmsAge(WallTime modified, TimeSpan lifetime, WallTime last, ClockReading now)
     {
-        Next(last, now);   // the clock may have leapt since the last entry
+        Next(last, now);   // called for its side effect: detects a clock jump since the last entry
         if (now.Instant - _steadySince >= lifetime)
             return true;
         var age = (double)now.Wall.Milliseconds - modified.Milliseconds;

@@ -2,10 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The body of an append, before its entries.</summary>
+/// <summary>The fields of an append message that precede its entries.</summary>
 /// <param name="Previous">The position of the entry before the first one in the frame.</param>
 /// <param name="Commit">The leader's commit index.</param>
-/// <param name="Round">The present confirmation round.</param>
+/// <param name="Round">The leader's current ReadIndex confirmation round.</param>
 /// <param name="Count">The number of entries that follow.</param>
 internal readonly record struct AppendHeader(LogPosition Previous, LogIndex Commit, ulong Round, int Count)
 {
@@ -28,8 +28,8 @@ internal readonly record struct AppendHeader(LogPosition Previous, LogIndex Comm
 }
 
 /// <summary>
-/// Writes an append into the arena of the effects: frame header, append header, entries. Nothing else may be written to the arena before
-/// <see cref="Seal"/>.
+/// Writes an append frame directly into the output buffer, <c>Effects.Arena</c>: frame header, append header, entries. The frame must be
+/// contiguous, so nothing else may write to that buffer until <see cref="Seal"/> is called.
 /// </summary>
 /// <remarks>Layout of an entry: term (4 bytes), length of the body (4), time (8), chain value (8), body.</remarks>
 internal ref struct AppendWriter
@@ -43,7 +43,9 @@ internal ref struct AppendWriter
     private readonly LogPosition _previous;
     private readonly int _start, _bound;
 
-    /// <summary>Begins a frame of at most <paramref name="bound"/> bytes. The first entry always fits.</summary>
+    /// <summary>
+    /// Begins a frame of at most <paramref name="bound"/> bytes. The first entry is accepted even if it exceeds this limit.
+    /// </summary>
     public AppendWriter(Effects effects, PeerKind kind, PeerIdentity sender, Term term, in LogPosition previous, int bound)
     {
         (_effects, _kind, _sender, _term, _previous, _bound) = (effects, kind, sender, term, previous, bound);
@@ -74,7 +76,7 @@ internal ref struct AppendWriter
         return true;
     }
 
-    /// <summary>Writes an entry in the layout of a frame.</summary>
+    /// <summary>Serializes the given entry in the wire format of an append frame.</summary>
     public static void Write(Span<byte> bytes, in Entry entry)
     {
         var fields = new FieldWriter(bytes);
@@ -104,7 +106,7 @@ internal ref struct AppendReader
     private int _left;
     private LogIndex _last;
 
-    /// <summary>Creates a reader of a body whose layout has been checked.</summary>
+    /// <summary>Creates a reader for the body of an append frame. The body must already have been validated by <c>IsWhole</c>.</summary>
     public AppendReader(ReadOnlySpan<byte> body)
     {
         Header = AppendHeader.Read(body);
@@ -138,7 +140,10 @@ internal ref struct AppendReader
         return true;
     }
 
-    /// <summary>Checks untrusted bytes: the lengths add up, and terms neither decrease nor exceed <paramref name="term"/>.</summary>
+    /// <summary>
+    /// Returns whether an untrusted append body is well formed: the entry lengths add up to its size, and the entry terms neither decrease
+    /// nor exceed <paramref name="term"/>.
+    /// </summary>
     public static bool IsWhole(ReadOnlySpan<byte> body, Term term)
     {
         if (body.Length < AppendHeader.Bytes)

@@ -15,13 +15,13 @@ internal enum ResponseFlags : byte
     /// <summary>The log has no room for more entries. The leader should try again later.</summary>
     Full = 2,
     /// <summary>
-    /// The log has the same index and term as the leader's at <see cref="AppendResponse.Hint"/>, but another chain value
-    /// (docs/design/consensus.md#contradicting-members).
+    /// The follower's entry at <see cref="AppendResponse.Hint"/> has the same term as the leader's but a different chained checksum, so one
+    /// of the two logs is corrupt (docs/design/consensus.md#contradicting-members).
     /// </summary>
     Contradicts = 4,
-    /// <summary>The member pauses repeatedly, or did so recently. It should not lead.</summary>
+    /// <summary>The follower's process has recently paused repeatedly, so it should not become the leader.</summary>
     Unreliable = 8,
-    /// <summary>The member has no link with some voter.</summary>
+    /// <summary>The follower is disconnected from at least one voter.</summary>
     LacksVoters = 16,
     /// <summary>The member cannot apply entries, and would refuse the leadership.</summary>
     CannotApply = 32,
@@ -43,18 +43,21 @@ internal readonly record struct AppendResponse
     public LogIndex Received { get; init; }
     /// <summary>The newest confirmation round that the follower has received.</summary>
     public ulong Round { get; init; }
-    /// <summary>The index before the entries of a rejected append.</summary>
+    /// <summary>If an append was rejected, the index of the entry that preceded its entries (Raft's prevLogIndex).</summary>
     public LogIndex Rejected { get; init; }
-    /// <summary>The position at which the logs may agree, or at which they contradict each other.</summary>
+    /// <summary>
+    /// With the <c>Rejected</c> flag, the last position at which the follower's log may match the leader's. With the <c>Contradicts</c>
+    /// flag, the position at which their checksums differ.
+    /// </summary>
     public LogPosition Hint { get; init; }
-    /// <summary>The follower's applied index; 0 in most responses.</summary>
+    /// <summary>The follower's applied index if this response reports a state digest; otherwise 0, as in most responses.</summary>
     public LogIndex Applied { get; init; }
     /// <summary>The digest of the follower's state at <see cref="Applied"/>.</summary>
     public Digest Digest { get; init; }
     /// <summary>
-    /// A random number chosen at startup by a member whose repair target is unknown; otherwise 0. The member may have lost acknowledged
-    /// entries, and must not count toward a quorum. The leader echoes the token once the repair is complete. A later data loss produces a
-    /// new token, so a stale echo cannot end that repair.
+    /// A random number chosen at startup by a member that may have lost acknowledged entries and cannot tell which; otherwise 0. Such a
+    /// member must not count toward a quorum. The leader echoes the token in a heartbeat once the member has caught up. Each data loss gets
+    /// a new token, so a delayed echo cannot end a later repair.
     /// </summary>
     public ulong RepairToken { get; init; }
 

@@ -3,9 +3,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// An append that is gathered while its entries are read from the journal. A frame may take several reads, since segments may be small: a
-/// segment ends where the member restarted or truncated its log. With one frame for each segment, a follower that is behind would wait one
-/// round trip for each.
+/// Collects entries read from the journal into one append frame for a lagging follower. A frame may span several journal segments, which
+/// can be small because every restart or truncation ends one. Sending one frame per segment would cost the follower a round trip for each.
 /// </summary>
 /// <remarks>A frame uses at most half of the receiver's log ring, which is assumed to be as large as this member's.</remarks>
 internal sealed class CatchUpFrame(Limits limits)
@@ -24,14 +23,16 @@ internal sealed class CatchUpFrame(Limits limits)
     public int EntryBytes => _entries.Length;
 
     /// <summary>
-    /// Returns the largest number of entries in a frame: half of what a ring holds. A follower that catches up also gets no further frame
-    /// while more entries than that are unacknowledged.
+    /// Returns the maximum number of entries in a catch-up frame: half the capacity of the in-memory log. The leader also stops sending
+    /// catch-up frames to a follower while more than this many entries are unacknowledged.
     /// </summary>
     public static int EntriesMax(Limits limits) => (limits.LogRingEntries + EntryLog.NoOpEntries) / 2;
 
     public void Clear() => Begin(default, limits.PeerFrameBytes);
 
-    /// <summary>Begins a new frame of at most <paramref name="bytesMax"/> bytes after a position.</summary>
+    /// <summary>
+    /// Begins a new frame of at most <paramref name="bytesMax"/> bytes. Its first entry will be the one after <paramref name="previous"/>.
+    /// </summary>
     public void Begin(in LogPosition previous, int bytesMax)
     {
         _entryBytesMax = Math.Min(bytesMax - PeerCodec.HeaderBytes - AppendHeader.Bytes, limits.LogRingBytes / 2);
@@ -51,7 +52,7 @@ internal sealed class CatchUpFrame(Limits limits)
         return true;
     }
 
-    /// <summary>Writes the frame into the arena of the effects.</summary>
+    /// <summary>Writes the completed frame to the output buffer, <c>Effects.Arena</c>, and returns its location.</summary>
     public Slice Seal(Effects effects, PeerKind kind, in PeerIdentity sender, Term term, LogIndex commit, ulong round)
     {
         var frame = effects.Arena.Reserve(PeerCodec.HeaderBytes + AppendHeader.Bytes + EntryBytes);

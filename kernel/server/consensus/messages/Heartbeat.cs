@@ -16,12 +16,14 @@ internal readonly record struct Heartbeat(LogIndex Commit, ulong Round, bool Wan
     public const int Bytes = 29 + AcknowledgedEntry.Bytes;
 
     /// <summary>
-    /// The leader's election timeout in whole milliseconds. The leader waits that long for a majority, and followers as long for the
-    /// leader.
+    /// The leader's current election timeout, sent in whole milliseconds. Followers adopt it, so that they wait as long for the leader as
+    /// the leader waits for a majority.
     /// </summary>
     public TimeSpan ElectionTimeout { get; init; }
 
-    /// <summary>The last committed entry that the leader has flushed.</summary>
+    /// <summary>
+    /// The last committed entry that the leader has flushed. Followers remember it to detect a later rollback of the leader's disk.
+    /// </summary>
     public AcknowledgedEntry LeaderFlushed { get; init; }
 
     public void Write(Span<byte> body)

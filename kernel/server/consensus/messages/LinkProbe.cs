@@ -8,7 +8,7 @@ internal enum LinkCondition : byte
     Good,
     /// <summary>The link has been slow more than once recently.</summary>
     Suspect,
-    /// <summary>The link has stayed much slower than its best.</summary>
+    /// <summary>The link's round-trip time has stayed far above the best one measured on it.</summary>
     Degraded,
 }
 
@@ -24,28 +24,32 @@ internal readonly record struct LinkProbe
     /// <summary>The time on the sender's clock.</summary>
     public Instant SentAt { get; init; }
 
-    /// <summary>The <see cref="SentAt"/> of the last probe from the receiver; never if there was none.</summary>
+    /// <summary>
+    /// The <see cref="SentAt"/> of the last probe that the sender got from the receiver, or <c>Instant.Never</c> if there was none.
+    /// </summary>
     public Instant Echo { get; init; }
 
-    /// <summary>How long ago the sender received that probe, on its own clock.</summary>
+    /// <summary>The time between receiving the probe echoed in <c>Echo</c> and sending this one, on the sender's clock.</summary>
     public TimeSpan EchoAge { get; init; }
 
-    /// <summary>The total lateness of the sender's host since its previous probe.</summary>
+    /// <summary>The total time by which pauses have delayed the sender's process since its previous probe.</summary>
     public TimeSpan Lateness { get; init; }
 
-    /// <summary>The mean round trip of this link in the sender's last window.</summary>
+    /// <summary>The mean round-trip time of this link in the sender's last measurement window.</summary>
     public TimeSpan RoundTrip { get; init; }
 
-    /// <summary>The round trip from the sender to a healthy majority that does not include the receiver.</summary>
+    /// <summary>The round-trip time in which the sender reaches a majority over healthy links, without counting the receiver.</summary>
     public TimeSpan MajorityRoundTrip { get; init; }
 
     /// <summary>The condition of this link according to the sender's own measurements.</summary>
     public LinkCondition Condition { get; init; }
 
-    /// <summary>Whether the sender's own traffic may be filling its links.</summary>
+    /// <summary>
+    /// Whether the sender's own traffic may be saturating its links, in which case slow round trips do not indicate a bad link.
+    /// </summary>
     public bool IsBusy { get; init; }
 
-    /// <summary>Whether the sender should not lead because of its links.</summary>
+    /// <summary>Whether the sender's network links are too poor for it to become the leader.</summary>
     public bool IsUnfit { get; init; }
 
     public void Write(Span<byte> body)

@@ -2,8 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The body of a notice to a member whose disk is an older copy.</summary>
-/// <param name="DiskId">The disk id of the member. Another server with an empty disk may have its id now.</param>
+/// <summary>The body of the message that tells a member that its disk was rolled back to an older copy.</summary>
+/// <param name="DiskId">
+/// The id of the rolled-back disk. A replacement server with the same server id but a new disk ignores the notice.
+/// </param>
 /// <param name="Acknowledged">The last committed entry that the member is known to have flushed, with its proof.</param>
 internal readonly record struct OutdatedNotice(ulong DiskId, AcknowledgedEntry Acknowledged)
 {

@@ -29,10 +29,10 @@ internal static class PeerCodec
             Term = new(fields.UInt()),
             Body = frame[HeaderBytes..],
         };
-        return message.Term.Value < uint.MaxValue && IsWhole(message);   // there must be a next term
+        return message.Term.Value < uint.MaxValue && IsWhole(message);   // Reject the maximum term, because no election could increment it.
     }
 
-    /// <summary>Returns the kind of a frame that this class has written.</summary>
+    /// <summary>Returns the kind of a locally written frame, without validating the frame.</summary>
     public static PeerKind KindOf(ReadOnlySpan<byte> frame) => (PeerKind)frame[1];
 
     /// <summary>Writes the header of a frame whose body is complete.</summary>
@@ -46,7 +46,7 @@ internal static class PeerCodec
         BinaryPrimitives.WriteUInt32LittleEndian(frame[ChecksumAt..], Checksum(frame));
     }
 
-    /// <summary>Writes a frame with a body to the end of the arena.</summary>
+    /// <summary>Appends a frame with the given body to the output buffer, <c>Effects.Arena</c>, and returns its location.</summary>
     public static Slice Write(Effects effects, PeerKind kind, in PeerIdentity sender, Term term, ReadOnlySpan<byte> body)
     {
         var slice = effects.Arena.Reserve(HeaderBytes + body.Length);

@@ -12,55 +12,77 @@ internal enum PeerKind : byte
     /// <summary>Entries of the leader's log. Without entries, it only asks whether the logs agree at a position.</summary>
     Append = 5,
     AppendResponse = 6,
-    /// <summary>Reports that the leader is alive, its commit index, and the present confirmation round.</summary>
+    /// <summary>
+    /// Tells a follower that the leader is alive, and carries the commit index and the current ReadIndex confirmation round.
+    /// </summary>
     Heartbeat = 7,
     HeartbeatResponse = 8,
     /// <summary>Tells the receiver to start an election at once, without waiting for the timeout (thesis §3.10).</summary>
     TimeoutNow = 9,
     /// <summary>
-    /// Compares what members have at an index when their logs or states contradict each other
+    /// Carries a member's log checksum and state digest at one index, to find out which member is corrupt when two disagree
     /// (docs/design/consensus.md#contradicting-members).
     /// </summary>
     StateComparison = 10,
     /// <summary>Requests entries that a corrupt member has lost (docs/design.md#corrupt-members).</summary>
     RepairRequest = 11,
     RepairEntries = 12,
-    /// <summary>Tells the receiver that its log lacks a committed entry that its disk had, so it must stop.</summary>
+    /// <summary>
+    /// Tells the receiver that its disk was rolled back, so it must stop: its log lacks a committed entry that it had acknowledged.
+    /// </summary>
     Outdated = 13,
 
     /// <summary>A snapshot chunk, and its response. This kind and the following ones are handled outside <c>Raft.Receive</c>.</summary>
     SnapshotChunk = 32,
     SnapshotResponse = 33,
-    /// <summary>A command forwarded to the leader, and the leader's refusal.</summary>
+    /// <summary>Forwards a command to the leader. The leader answers with <c>Refused</c> if it rejects the command.</summary>
     Forward = 34,
     Refused = 35,
-    /// <summary>A report of touches and syncs to confirm, and the confirmation.</summary>
+    /// <summary>
+    /// Reports session activity (touches) and sync requests to the leader. The leader answers with <c>Confirmed</c> once it has confirmed
+    /// that it still leads.
+    /// </summary>
     TouchReport = 36,
     Confirmed = 37,
     /// <summary>The identity of the sender; the first frame on a link.</summary>
     Hello = 38,
-    /// <summary>Invites a server with an empty disk to take this disk id and receive the log, until a reconfig adds it.</summary>
+    /// <summary>
+    /// Assigns a disk id to a server with an empty disk, and invites it to receive the log as a non-member until a reconfig adds it.
+    /// </summary>
     JoinOffer = 39,
-    /// <summary>Asks for the sender's addresses in the receiver's configuration.</summary>
+    /// <summary>Asks which addresses the receiver's configuration lists for the sender.</summary>
     AddressQuery = 40,
-    /// <summary>The response: a membership with only the member that asked.</summary>
+    /// <summary>
+    /// Answers an <c>AddressQuery</c>. The addresses are encoded as a membership that contains only the member that asked.
+    /// </summary>
     Address = 41,
-    /// <summary>Asks the leader to transfer leadership to this id; 0 for any. The leader sends it on to that member.</summary>
+    /// <summary>
+    /// Asks the leader to transfer leadership to the member whose id is in the body, or to any member if the id is 0. The leader forwards
+    /// the message to the chosen successor.
+    /// </summary>
     MoveLeadership = 42,
-    /// <summary>Asks the receiver for its state, for an operator, and the response.</summary>
+    /// <summary>Asks for the receiver's status on behalf of an operator. The receiver answers with <c>State</c>.</summary>
     StateQuery = 43,
     State = 44,
-    /// <summary>Asks the leader to stop all writes, for an operator.</summary>
+    /// <summary>Forwards an operator's request to stop all writes to the leader.</summary>
     StopWrites = 45,
-    /// <summary>Tells the first leader after a takeover the digest of the sender's imported state.</summary>
+    /// <summary>
+    /// Carries the digest of the state that the sender imported from ZooKeeper. It is sent to the first leader after a takeover.
+    /// </summary>
     ImportedState = 46,
-    /// <summary>Reports that the sender keeps clients waiting (docs/design/sessions.md#postponed-expiry). It has no body.</summary>
+    /// <summary>
+    /// Tells the leader that clients are waiting for the sender to serve them, so that it postpones session expiry
+    /// (docs/design/sessions.md#postponed-expiry). It has no body.
+    /// </summary>
     ClientsWait = 47,
-    /// <summary>Asks the receiver for its links and its wanted members (docs/design/autopilot.md), and the response.</summary>
+    /// <summary>
+    /// Asks which servers the receiver is connected to, and which members it is configured to want in the cluster
+    /// (docs/design/autopilot.md). The receiver answers with <c>SurveyResponse</c>.
+    /// </summary>
     SurveyQuery = 48,
     SurveyResponse = 49,
     /// <summary>
-    /// Asks the receiver to show that its disks work (docs/design/consensus.md#leaders-that-cannot-apply), and the response.
+    /// Asks the receiver to confirm with a <c>DiskResponse</c> that its disks work (docs/design/consensus.md#leaders-that-cannot-apply).
     /// </summary>
     DiskQuery = 50,
     DiskResponse = 51,

@@ -5,9 +5,12 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>The purpose of a <see cref="StateComparison"/>.</summary>
 internal enum StateComparisonKind : byte
 {
-    /// <summary>The leader reports that a majority contradicts the receiver.</summary>
+    /// <summary>The leader reports that the receiver's log or state differs from the majority's.</summary>
     Contradicted = 1,
-    /// <summary>The sender was told that it contradicts the majority, and asks for the receiver's position and digest.</summary>
+    /// <summary>
+    /// Asks for the receiver's log position and state digest, so that the sender can verify a report that its own differ from the
+    /// majority's.
+    /// </summary>
     Query = 2,
     /// <summary>The response to a query.</summary>
     Response = 3,
@@ -22,8 +25,9 @@ internal readonly record struct StateComparison(StateComparisonKind Kind, LogPos
     public const int Bytes = 1 + 20 + 1 + 16;
 
     /// <summary>
-    /// Returns whether one of two members must be wrong: the chain values of the same entry differ, or the states after the same entries.
-    /// Entries of different terms at one index are no contradiction, since one of the two may be replaced.
+    /// Returns whether one of the two members must be corrupt: they have different chained checksums for the same index and term, or
+    /// different state digests at the same index. Different terms at the same index are normal in Raft, since an uncommitted entry can be
+    /// replaced.
     /// </summary>
     public bool Contradicts(in StateComparison other)
     {

@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>The body of a vote or pre-vote request.</summary>
-/// <param name="Term">The term of the election. With a pre-vote it has not begun.</param>
+/// <param name="Term">The term of the election. For a pre-vote, this is the term that the candidate would start.</param>
 /// <param name="LastIndex">The index of the candidate's last entry.</param>
 /// <param name="LastTerm">The term of the candidate's last entry.</param>
 /// <param name="Forced">

@@ -1,12 +1,13 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// Decides which member should lead: by priorities (docs/design/consensus.md#priorities), by pauses, and by moves of an operator.
+/// Decides which member should lead, based on configured priorities (docs/design/consensus.md#priorities), process pauses, link quality and
+/// operator requests.
 /// </summary>
 /// <remarks>
-/// A leader hands over to a voter with a higher priority once that voter has been healthy for the stabilization time. A leader that pauses
-/// repeatedly hands over too, but only to a member that has been reliable for a while. So does a leader with degraded links, if the
-/// others are much quicker without it.
+/// A leader transfers leadership to a voter with a higher priority once that voter has stayed healthy for the stabilization time. A leader
+/// whose process pauses repeatedly transfers it to a member that has not paused recently. A leader with degraded links transfers it to a
+/// voter that reaches a majority much faster.
 /// </remarks>
 internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, LinkMonitor links)
 {
@@ -15,37 +16,48 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, Link
     private static readonly TimeSpan MoveDuration = TimeSpan.FromMinutes(10);
 
     private Instant _moveEndsAt;
-    private Term _moveTerm;                  // the move also ends if this member loses the leadership and is elected again
-    private Instant _nextPauseTransferAt;    // proposals wait during a transfer, which may fail, so these transfers are limited
+    // The term for which an operator chose this member as the leader. The choice does not override priorities in later terms.
+    private Term _moveTerm;
+    // Rate-limits the transfers that process pauses trigger, because a transfer blocks proposals and may fail.
+    private Instant _nextPauseTransferAt;
     private Instant _nextLinkTransferAt;
 
     /// <summary>Whether the server is about to stop.</summary>
     public bool IsStopping { get; set; }
 
-    /// <summary>Whether bulk writers wait at this member.</summary>
+    /// <summary>
+    /// Whether clients that write in bulk are queued at this member. If so, process pauses do not trigger a leadership transfer.
+    /// </summary>
     public bool IsSaturated { get; set; }
 
-    /// <summary>The priority that this member offers if its log is intact: 0 while it should not or could not win an election.</summary>
+    /// <summary>
+    /// This member's effective leadership priority: the configured one, or 0 while it is shutting down or not connected to a majority.
+    /// </summary>
     public int OwnPriority => settings.Priority > 0 && !IsStopping && peers.IsMajorityLinked ? settings.Priority : 0;
 
-    /// <summary>The shortest time for which a member must be healthy before it gets the leadership.</summary>
+    /// <summary>The minimum time that a higher-priority member must stay healthy before leadership is transferred to it.</summary>
     private TimeSpan StabilizationTime => StabilizationTimeouts * settings.ElectionTimeout;
 
-    /// <summary>Records that an operator wants this member to lead a term. That overrules priorities for a while.</summary>
+    /// <summary>
+    /// Records that an operator chose this member to lead the given term. This suspends priority-based transfers for <c>MoveDuration</c>.
+    /// </summary>
     public void RecordMove(Term term, Instant now)
     {
         _moveEndsAt = now + MoveDuration;
         _moveTerm = term;
     }
 
-    /// <summary>Begins or cancels the stabilization time of each follower.</summary>
+    /// <summary>
+    /// Updates each follower's stabilization timer, which measures whether it has been healthy long enough to become the leader by
+    /// priority.
+    /// </summary>
     public void UpdateStabilization(Instant now)
     {
         foreach (var peer in peers)
             peer.Placement.UpdateStabilization(peer.Placement.Priority > 0 && IsHealthy(peer, now), StabilizationTime, now);
     }
 
-    /// <summary>Returns the voter to which the leader of a term should hand over now because of its priority, or null.</summary>
+    /// <summary>Returns the higher-priority voter to which this leader should transfer leadership now, or null if there is none.</summary>
     public Peer? FindPreferredLeader(Term term, Instant now)
     {
         var isOverruledByMove = now < _moveEndsAt && term <= _moveTerm;
@@ -55,7 +67,8 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, Link
         var bestPriority = settings.Priority;
         foreach (var peer in peers)
         {
-            // Wait for an almost stable member with a higher priority, to avoid a series of transfers through the lower priorities.
+            // Also consider members that will soon have been healthy long enough, and wait for the one with the highest priority. This
+            // avoids a chain of transfers through lower-priority members.
             var isAlmostStable = peer.Placement.StableAt <= now + StabilizationTime / 2;
             if (!isAlmostStable || peer.Placement.Priority <= bestPriority)
                 continue;
@@ -86,8 +99,8 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, Link
     public void PostponeLinkTransfer(Instant now) => _nextLinkTransferAt = now + LinkTransferTimeouts * settings.ElectionTimeout;
 
     /// <summary>
-    /// Finds the healthy voter with the highest priority, else the most up-to-date voter, and of several the one that responds soonest.
-    /// A voter that lags or has bad links is the last resort.
+    /// Returns the best voter to transfer leadership to, or null. It prefers, in this order: the healthy voter with the highest priority, a
+    /// voter that is in sync and has good links, the highest match index, and the fastest expected response.
     /// </summary>
     /// <param name="now">The time.</param>
     /// <param name="isEligible">Which voters to consider; null for all.</param>
@@ -113,7 +126,10 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, Link
         return (priority, isFit, peer.Progress.Match.Value, -ExpectedDelay(peer, now));
     }
 
-    /// <summary>Estimates how soon a peer responds. One that has missed a heartbeat may have failed, however quick it was.</summary>
+    /// <summary>
+    /// Estimates the given peer's response time: its round-trip time plus the time by which its heartbeat response is overdue. An overdue
+    /// peer may have failed, so it must rank lower even if its link used to be fast.
+    /// </summary>
     private TimeSpan ExpectedDelay(Peer peer, Instant now)
     {
         var roundTrip = Math.Min(peer.Link.Smoothed.Ticks, settings.ElectionTimeout.Ticks);
@@ -126,8 +142,8 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, Link
     private bool KeepsUp(Peer peer, Instant now) => peers.IsSynced(peer) && peer.Sync.IsWithin(2 * settings.ElectionTimeout, now);
 
     /// <summary>
-    /// Returns whether a transfer to a peer can succeed. A voter that loses its vote with the present change could not lead afterwards, and
-    /// the transfer would never end. No change begins during a transfer.
+    /// Returns whether a leadership transfer to the given peer can succeed. This excludes a voter that loses its vote in the current
+    /// membership change, because it could not lead afterwards. Later changes need no check: none can start during a transfer.
     /// </summary>
     private bool CanLead(Peer peer) =>
         peers.Membership.KeepsVote(peer.Id) && peer.CountedMatch > LogIndex.Zero && !peer.Placement.CannotApply;

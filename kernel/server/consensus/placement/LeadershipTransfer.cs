@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>What a leader does if its successor has not won an election in time.</summary>
 internal enum TransferFallback : byte
 {
-    /// <summary>The leader continues.</summary>
+    /// <summary>The leader abandons the transfer and remains the leader.</summary>
     KeepLeading,
     /// <summary>The leader steps down if its disk is still stuck.</summary>
     StepDownIfDiskIsStuck,

@@ -1,7 +1,10 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>Exchanges probes with the other voters, and evaluates link quality (docs/design/consensus.md#degraded-links).</summary>
-/// <remarks>It has no deadline of its own: probes leave with heartbeats and their responses. No vote or commit depends on it.</remarks>
+/// <remarks>
+/// The monitor needs no timer of its own, because probes are sent along with heartbeats and heartbeat responses. Elections and commits do
+/// not depend on it.
+/// </remarks>
 internal sealed class LinkMonitor(Settings settings, PeerTracker peers)
 {
     private const int WindowProbes = 10, BackoffTimeouts = 120, DoublingsMax = 7;
@@ -13,7 +16,8 @@ internal sealed class LinkMonitor(Settings settings, PeerTracker peers)
     public ReplicationLoad Load { get; } = new(settings.ElectionTimeout);
 
     /// <summary>
-    /// Whether this member needs a degraded link to reach a majority. Links without measurements do not count as healthy.
+    /// Whether this member has a degraded link to a voter, and cannot reach a majority over healthy links alone. Links without measurements
+    /// do not count as healthy.
     /// </summary>
     public bool IsDegraded => HasDegradedLink() && !HasMajority(static link => link.IsMeasured && link.Condition < LinkCondition.Degraded);
 
@@ -21,18 +25,24 @@ internal sealed class LinkMonitor(Settings settings, PeerTracker peers)
 
     public void RecordHostPause(TimeSpan lateness) => _lateness += lateness;
 
-    /// <summary>Declines the leadership for a time that doubles with each handover, since some links fail only under load.</summary>
+    /// <summary>
+    /// Records that this member is giving up leadership because of degraded links, and marks it unfit to lead for a backoff period that
+    /// doubles each time. Some links degrade only under a leader's load, so they look healthy again after the transfer.
+    /// </summary>
     public void RecordHandover(Instant now)
     {
         if (now < _backoffEnd)
-            return;   // a retry
+            return;   // this retries the same handover, so do not extend the backoff
         if (now - _backoffEnd > (1 << DoublingsMax) * ShortestBackoff)
             _doublings = 0;
         _backoffEnd = now + (1 << _doublings) * ShortestBackoff;
         _doublings = Math.Min(_doublings + 1, DoublingsMax);
     }
 
-    /// <summary>Returns whether another voter reaches a healthy majority without this member much sooner than this member does.</summary>
+    /// <summary>
+    /// Returns whether the given peer's round trip to a majority is much shorter than this member's. The peer's majority must use healthy
+    /// links and exclude this member.
+    /// </summary>
     public bool IsMuchQuicker(Peer peer) =>
         peer.Link.LastProbe is { IsUnfit: false } probe
         && LinkQuality.IsMuchSlower(MajorityRoundTrip(static _ => true), probe.MajorityRoundTrip);
@@ -43,7 +53,8 @@ internal sealed class LinkMonitor(Settings settings, PeerTracker peers)
         var dueAt = hasHeartbeat ? _probeAt : _probeAt + settings.HeartbeatInterval;
         if (now < dueAt)
             return;
-        _probeAt = now + (settings.ElectionTimeout - settings.HeartbeatInterval / 2);   // halfway between two heartbeats
+        // Make the next probe due halfway between two heartbeats, so that it is sent with the second one despite jitter.
+        _probeAt = now + (settings.ElectionTimeout - settings.HeartbeatInterval / 2);
         _windowLateness += _lateness;
         Load.EndInterval(HasMajority(static link => link.IsQuick));
         if (++_probes == WindowProbes)

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>Estimates whether a leader's own traffic is saturating its links. If so, a new leader would have the same delays.</summary>
 /// <remarks>
-/// The capacity of the links is unknown. So the traffic passes through a leaky bucket, which drains at a low rate, or at the highest rate
-/// that the links have carried without delay.
+/// The bandwidth of the links is unknown, so it is modeled as a leaky bucket: sent bytes fill the bucket, and a backlog means saturation.
+/// The bucket drains at the highest rate that the links have carried without added latency, or at a fixed low rate if that is higher.
 /// </remarks>
 /// <param name="interval">The time between two probes.</param>
 internal sealed class ReplicationLoad(TimeSpan interval)
@@ -11,18 +11,22 @@ internal sealed class ReplicationLoad(TimeSpan interval)
     private const int HarmlessBytesPerSecond = 80_000;
     private const int ProofIntervals = 4, BacklogIntervalsMax = 30, StallIntervalsMax = 8;
 
-    /// <summary>The number of intervals until the effect of traffic shows in a round trip.</summary>
+    /// <summary>The number of probe intervals before sent traffic shows up in a measured round-trip time.</summary>
     private const int EchoIntervals = 2;
 
     private readonly long _harmlessBytes = HarmlessBytesPerSecond * interval.Ticks / TimeSpan.TicksPerSecond;
     private readonly long[] _bytesByFollower = new long[byte.MaxValue + 1];
-    private readonly long[] _quickBytes = new long[ProofIntervals + EchoIntervals];   // since the last delay, oldest first
+    // The entry bytes sent in each recent probe interval, oldest first. Cleared whenever round trips are slow.
+    private readonly long[] _quickBytes = new long[ProofIntervals + EchoIntervals];
     private long _entryBytes, _provenBytes, _entryBacklog, _catchUpBacklog;
     private int _busyIntervals;
 
     public bool IsBusy => _busyIntervals > 0;
 
-    /// <summary>Records entries from memory. Only the follower that gets the most counts.</summary>
+    /// <summary>
+    /// Records that entries from the in-memory log were sent to the given follower. An interval's load is the largest total sent to any one
+    /// follower.
+    /// </summary>
     public void RecordEntries(ServerId to, int bytes)
     {
         _bytesByFollower[to.Value] += bytes;
@@ -30,7 +34,8 @@ internal sealed class ReplicationLoad(TimeSpan interval)
     }
 
     /// <summary>
-    /// Records catch-up traffic (snapshot or journal). It uses all available bandwidth, so it never raises the proven rate.
+    /// Records bytes sent to a lagging follower from a snapshot or the journal. Such traffic takes all available bandwidth, so it is not
+    /// used to estimate the rate that the links carry without added latency.
     /// </summary>
     public void RecordCatchUp(int bytes) => _catchUpBacklog += bytes;
 
@@ -40,11 +45,13 @@ internal sealed class ReplicationLoad(TimeSpan interval)
         UpdateProvenBytes(isQuick);
         var allowed = Math.Max(_harmlessBytes, _provenBytes);
 
-        // Packet loss turns a steady load into stalls and bursts. A burst that only makes up for a stall is not new load.
+        // Packet loss turns a steady load into stalls followed by bursts. Let a stall earn credit (a negative backlog), so that the burst
+        // after it does not count as saturation.
         var creditMax = isQuick ? 0 : StallIntervalsMax * _provenBytes;
         _entryBacklog = Drain(_entryBacklog + _entryBytes, allowed, creditMax);
         _catchUpBacklog = Drain(_catchUpBacklog, _harmlessBytes, creditMax: 0);
-        var hasBacklog = _entryBacklog > allowed / 2 || _catchUpBacklog > 0;   // even a steady load varies
+        // Tolerate a small entry backlog, because even a steady load fluctuates.
+        var hasBacklog = _entryBacklog > allowed / 2 || _catchUpBacklog > 0;
         _busyIntervals = hasBacklog ? 1 + EchoIntervals : Math.Max(0, _busyIntervals - 1);
         _entryBytes = 0;
         Array.Clear(_bytesByFollower);
@@ -68,6 +75,6 @@ internal sealed class ReplicationLoad(TimeSpan interval)
         if (carried / ProofIntervals <= _provenBytes)
             return;
         _provenBytes = carried / ProofIntervals;
-        _entryBacklog = 0;   // it was estimated with too low a rate
+        _entryBacklog = 0;   // discard the backlog, which was computed with the old, lower drain rate
     }
 }

@@ -22,22 +22,24 @@ internal readonly record struct DiskReplacements(uint Count, WallTime Last)
 internal sealed record Member(ServerId Id, string PeerAddress = "", string ClientAddress = "", ulong DiskId = 0)
 {
     /// <summary>
-    /// A wildcard disk id for a member that takes over from ZooKeeper, until a leader appends the real id. Unlike with 0, the member's
-    /// votes and acknowledgements count (docs/design/takeover.md#identity-after-a-takeover).
+    /// A wildcard that matches any disk id. Members that take over from ZooKeeper are listed with it until a leader appends their real disk
+    /// ids. Their votes and acknowledgements count meanwhile, unlike those of a member with disk id 0
+    /// (docs/design/takeover.md#identity-after-a-takeover).
     /// </summary>
     public const ulong AnyDiskId = 0x414E_5942_4952_5448;
 
     /// <summary>
-    /// The disk replacement history. It is stored in the membership so that the rate limit survives leader changes and restarts.
+    /// How often and when the autopilot last replaced this member's disk. It is stored in the membership so that the rate limit on disk
+    /// replacements survives leader changes and restarts.
     /// </summary>
     public DiskReplacements Replacements { get; init; }
 
-    /// <summary>Returns whether the disk with a disk id counts as this member's.</summary>
+    /// <summary>Returns whether the given disk id matches this member's, either exactly or through the <c>AnyDiskId</c> wildcard.</summary>
     public bool Matches(ulong diskId) => DiskId == diskId || (DiskId == AnyDiskId && diskId != 0);
 
     /// <summary>
-    /// Returns whether a server is known to use a different disk than this member's. A server that belongs to no cluster never matches
-    /// <see cref="AnyDiskId"/>.
+    /// Returns whether the given server is known to have a different disk than the one recorded for this member. The
+    /// <see cref="AnyDiskId"/> wildcard does not match a server that has not joined a cluster yet.
     /// </summary>
     public bool HasOtherDisk(in PeerIdentity server) =>
         server.DiskId != 0 && (server.Ensemble == 0 ? server.DiskId != DiskId : !Matches(server.DiskId));
@@ -108,7 +110,7 @@ internal sealed class Membership : IEquatable<Membership>
     /// <summary>The voters of the previous membership; empty unless the membership is joint.</summary>
     public IReadOnlyList<Member> Outgoing => _outgoing;
 
-    /// <summary><see cref="Voters"/> as a span, for code that runs for every message.</summary>
+    /// <summary><see cref="Voters"/> as a span, so that hot paths can enumerate it without allocating.</summary>
     internal ReadOnlySpan<Member> VoterSpan => _voters;
 
     /// <summary><see cref="Outgoing"/> as a span.</summary>
@@ -127,32 +129,34 @@ internal sealed class Membership : IEquatable<Membership>
     public bool IsJoint => _outgoing.Length > 0;
 
     /// <summary>
-    /// Returns whether a server is the only voter, and therefore a majority by itself. The disk id tells it from another server with the
-    /// same id.
+    /// Returns whether the given server is the only voter, and therefore a majority by itself. The disk id must match too, to exclude a
+    /// replacement server with the same server id.
     /// </summary>
     public bool IsSoleVoter(ServerId id, ulong diskId) =>
         _voters.Length == 1 && _outgoing.Length == 0 && _voters[0].Id == id && _voters[0].DiskId == diskId;
 
-    /// <summary>Returns whether a server is the only member.</summary>
+    /// <summary>Returns whether the given server is the only member.</summary>
     public bool IsAlone(ServerId id, ulong diskId) => _all.Length == 1 && IsSoleVoter(id, diskId);
 
-    /// <summary>Returns whether a server with this disk id is a member of any role.</summary>
+    /// <summary>Returns whether the server with the given id and disk id is a member, as either a voter or an observer.</summary>
     public bool Includes(ServerId id, ulong diskId) => Find(_all, id) is { } member && member.Matches(diskId);
 
     public bool IsObserver(ServerId id) => Find(_observers, id) is not null;
 
-    /// <summary>Returns whether a server is a voter, incoming or outgoing.</summary>
+    /// <summary>
+    /// Returns whether the given server is a voter. In a joint membership, a voter of either the old or the new configuration counts.
+    /// </summary>
     public bool IsVoter(ServerId id) => Find(_voters, id) is not null || Find(_outgoing, id) is not null;
 
-    /// <summary>Returns whether a server will still have a vote after the present change.</summary>
+    /// <summary>Returns whether the given server is a voter and will remain one after any membership change in progress.</summary>
     public bool KeepsVote(ServerId id) => Find(_voters, id) is not null;
 
-    /// <summary>Returns the member with an id, or null.</summary>
+    /// <summary>Returns the member with the given id, or null.</summary>
     public Member? Find(ServerId id) => Find(_all, id);
 
     /// <summary>
-    /// Returns how many more voters satisfy the predicate than a majority needs; negative if they fall short. For a joint membership,
-    /// returns the lower result of the two halves.
+    /// Returns the number of voters that satisfy the predicate, minus the size of a majority. A negative result means that they are not a
+    /// majority. For a joint membership, returns the lower of the results for the old and new voters.
     /// </summary>
     public int SpareVoters(Predicate<Member> counts)
     {
@@ -168,9 +172,9 @@ internal sealed class Membership : IEquatable<Membership>
     }
 
     /// <summary>
-    /// Returns whether another membership can be reached in one change: neither is joint, a voter remains, and no current voter switches
-    /// disk ids. Replacing a disk takes two changes, which clear the old id and then set the new one. Otherwise the voter could form a
-    /// majority with members that also lack the entries it has lost.
+    /// Returns whether this membership may change to <paramref name="other"/> in one step: neither is joint, the new one has a voter, and
+    /// no current voter switches directly to another disk id. Replacing a disk takes two changes, which clear the old id and then set the
+    /// new one. Otherwise the voter with the empty disk could form a majority with members that also lack the entries it has lost.
     /// </summary>
     public bool MayBecome(Membership other)
     {
@@ -186,13 +190,13 @@ internal sealed class Membership : IEquatable<Membership>
         Invariant.Holds(MayBecome(other));
         var outgoing = new Member[_voters.Length];
         for (var i = 0; i < outgoing.Length; i++)
-            outgoing[i] = other.Find(_voters[i].Id) ?? _voters[i];   // its addresses may have changed
+            outgoing[i] = other.Find(_voters[i].Id) ?? _voters[i];   // prefer the new record, whose addresses may differ
         return new(other._voters, other._observers, outgoing);
     }
 
     /// <summary>
-    /// Returns the membership with disk ids for members that had none. This needs no joint membership: every majority without the new
-    /// disk ids shares a voter with every majority that has them.
+    /// Returns a copy in which the missing disk ids are filled in. This change needs no joint consensus: the voters stay the same, so any
+    /// majority before it overlaps any majority after it.
     /// </summary>
     public Membership WithDiskIds(Func<ServerId, ulong> diskIdOf)
     {
@@ -201,7 +205,9 @@ internal sealed class Membership : IEquatable<Membership>
         return new(Array.ConvertAll(_voters, Completed), Array.ConvertAll(_observers, Completed));
     }
 
-    /// <summary>Returns the membership with the real disk id of a member that has <see cref="Member.AnyDiskId"/>.</summary>
+    /// <summary>
+    /// Returns a copy in which the given member's <see cref="Member.AnyDiskId"/> wildcard is replaced with its real disk id.
+    /// </summary>
     public Membership WithDiskId(ServerId id, ulong diskId)
     {
         Invariant.Holds(!IsJoint && Find(id)?.DiskId == Member.AnyDiskId);
@@ -217,7 +223,7 @@ internal sealed class Membership : IEquatable<Membership>
         return new(Array.ConvertAll(_voters, Dated), Array.ConvertAll(_observers, Dated));
     }
 
-    /// <summary>Returns the membership with other addresses.</summary>
+    /// <summary>Returns a copy in which <paramref name="located"/> has updated each member's addresses.</summary>
     public Membership WithAddresses(Converter<Member, Member> located)
     {
         Invariant.Holds(!IsJoint);
@@ -297,7 +303,9 @@ internal sealed class Membership : IEquatable<Membership>
     /// <summary>Returns a hash that is the same in every process.</summary>
     public override int GetHashCode() => (int)Hash64.Bytes(Encode(), 0);
 
-    /// <summary>Returns the ids: observers in brackets, outgoing voters after "from", as in 1 2 3 (4) from 1 2.</summary>
+    /// <summary>
+    /// Formats the member ids: voters, then observers in parentheses, then outgoing voters after "from". Example: "1 2 3 (4) from 1 2".
+    /// </summary>
     public override string ToString()
     {
         var ids = new StringBuilder();
@@ -331,7 +339,10 @@ internal sealed class Membership : IEquatable<Membership>
         return !seen[0];
     }
 
-    /// <summary>Returns every member once. An id with two different members appears twice, which the constructor refuses.</summary>
+    /// <summary>
+    /// Returns the union of voters, observers and outgoing voters. If two different records share an id, both are returned, so that the
+    /// constructor's uniqueness check fails.
+    /// </summary>
     private Member[] All()
     {
         var all = new List<Member>();

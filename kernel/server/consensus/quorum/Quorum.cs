@@ -14,7 +14,7 @@ internal enum Vote : byte
 /// <summary>The state of an election.</summary>
 internal enum VoteOutcome : byte
 {
-    /// <summary>The missing votes decide.</summary>
+    /// <summary>The outcome depends on votes that have not arrived yet.</summary>
     Pending,
     /// <summary>A majority has granted its vote.</summary>
     Won,
@@ -22,11 +22,11 @@ internal enum VoteOutcome : byte
     Lost,
 }
 
-/// <summary>Majority arithmetic over the voters of one configuration, without state.</summary>
+/// <summary>Stateless majority calculations for the voters of one configuration.</summary>
 /// <remarks>
-/// An index is committed once a majority holds it: with the voters' match indexes in descending order, that is the one in the middle (Raft
-/// thesis §3.6). An empty configuration commits everything and elects any candidate. A joint quorum whose outgoing half is empty therefore
-/// needs no special case.
+/// An index is committed once a majority holds it, so the commit index is the median of the voters' match indexes (Raft thesis §3.6). By
+/// convention, an empty configuration commits everything and elects any candidate, so a joint quorum without outgoing voters needs no
+/// special case.
 /// </remarks>
 internal static class Quorum
 {
@@ -47,7 +47,7 @@ internal static class Quorum
         Span<ulong> ascending = stackalloc ulong[values.Length];
         for (var count = 0; count < values.Length; count++)
         {
-            // There are few values, for which an insertion sort is cheaper than a general one.
+            // Use insertion sort, which is faster than a general-purpose sort for so few values.
             var place = count;
             for (; place > 0 && ascending[place - 1] > values[count]; place--)
                 ascending[place] = ascending[place - 1];

@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// ReadIndex rounds, which prove that this member was still the leader after a read index was requested. Syncs and touch reports share the
-/// rounds (docs/design.md#confirmation-rounds).
+/// Runs the ReadIndex rounds that prove that this member was still the leader after a read index was requested. Sync requests and session
+/// activity reports share the same rounds (docs/design.md#confirmation-rounds).
 /// </summary>
 /// <remarks>
 /// A request may be confirmed only by a round that began after the request arrived. If it could join a round in flight:
@@ -22,29 +22,42 @@ internal sealed class ConfirmationRounds(Settings settings, PeerTracker peers)
 {
     private Instant _nextRoundAt;
 
-    /// <summary>The number of the newest request.</summary>
+    /// <summary>
+    /// The sequence number of the latest ReadIndex request. A round with this number or a higher one covers that request.
+    /// </summary>
     public ulong Requested { get; private set; }
 
-    /// <summary>The round that has begun last.</summary>
+    /// <summary>The number of the most recently started confirmation round.</summary>
     public ulong Current { get; private set; }
 
     /// <summary>The newest round to which a quorum has responded.</summary>
     public ulong QuorumRound { get; private set; }
 
-    /// <summary>The newest round that an established leader has confirmed with <see cref="Confirm"/>.</summary>
+    /// <summary>
+    /// The newest round whose ReadIndex requests may be answered. The leader advances it with <see cref="Confirm"/> once it has applied its
+    /// no-op entry.
+    /// </summary>
     public ulong Confirmed { get; private set; }
 
-    /// <summary>The time at which the next round begins at the latest; never if no request waits for one.</summary>
+    /// <summary>
+    /// The latest time at which the next round starts, or <c>Instant.Never</c> if no ReadIndex request is waiting for a new round.
+    /// </summary>
     public Instant Deadline => Requested == Current ? Instant.Never : _nextRoundAt;
 
-    /// <summary>Requests a round, and returns its number.</summary>
+    /// <summary>
+    /// Registers a ReadIndex request, and returns the round number that must be confirmed before the request is answered.
+    /// </summary>
     public ulong Request() => ++Requested;
 
-    /// <summary>Lets the first frames of a new term cover all earlier requests.</summary>
+    /// <summary>
+    /// Starts a round when this member becomes the leader, so that the responses to its first frames confirm all pending ReadIndex
+    /// requests.
+    /// </summary>
     public void BeginTerm() => Current = Requested;
 
     /// <summary>
-    /// Begins the next round once the current one is complete or slow, so that no request waits for two full round trips.
+    /// Starts a new round if ReadIndex requests are waiting, and the current round has completed or is older than the pipeline interval.
+    /// Overlapping slow rounds keeps a request from waiting for two full round trips.
     /// </summary>
     public void BeginIfDue(Instant now)
     {

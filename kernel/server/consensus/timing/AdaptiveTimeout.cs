@@ -19,17 +19,26 @@ internal sealed partial class AdaptiveTimeout(Settings settings)
     /// <summary>The present timeout, between the configured one and <see cref="Settings.ElectionTimeoutMax"/>.</summary>
     public TimeSpan Value { get; private set; } = settings.ElectionTimeout;
 
-    /// <summary>Records the time between two heartbeats, or between two responses to heartbeats.</summary>
+    /// <summary>Adapts the timeout to the observed gap between two heartbeats, or between two heartbeat responses.</summary>
     public void ObserveSilence(TimeSpan silence, Instant now) =>
         Extend(settings.HeartbeatInterval + 4 * (silence - settings.HeartbeatInterval), now);
 
-    /// <summary>Records the time until a term and a vote were durable. An election waits for two disks, and for messages.</summary>
+    /// <summary>
+    /// Adapts the timeout to the time that it took to make a term and vote durable. The factor of four allows for an election's two
+    /// sequential flushes, the candidate's and the voter's, plus message delays.
+    /// </summary>
     public void ObserveFlush(TimeSpan duration, Instant now) => Extend(4 * duration, now);
 
-    /// <summary>Records how long entries waited for the next commit. A leader steps down if that takes two timeouts.</summary>
+    /// <summary>
+    /// Adapts the timeout to the time that entries waited for a commit. Otherwise slow commits could make the leader step down, which it
+    /// does after two timeouts without one.
+    /// </summary>
     public void ObserveCommit(TimeSpan wait, Instant now) => Extend(2 * wait, now);
 
-    /// <summary>Records that an election ended without a leader, or that its leader was not heard or did not commit in time.</summary>
+    /// <summary>
+    /// Doubles the timeout after a failure: an election produced no leader, or the elected leader was not heard from or did not commit in
+    /// time.
+    /// </summary>
     public void ObserveFailure(Instant now) => Extend(2 * Value, now);
 
     private void Extend(TimeSpan timeout, Instant now)

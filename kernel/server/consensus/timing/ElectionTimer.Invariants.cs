@@ -9,7 +9,7 @@ internal sealed partial class ElectionTimer
         if (_isLeaderGone)
             Invariant.Holds(Deadline <= now + settings.HeartbeatInterval);
 
-        // An election that stayed pending after its end would later count as failed, and raise the timeout.
+        // Once a leader is known, no election may still be marked as pending. It would later count as failed, and raise the timeout.
         if (leader != default)
             Invariant.Holds(_electionBeganAt == Instant.Never);
         if (isCandidate)

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>Decides when this member gives up on its leader and starts an election.</summary>
 /// <remarks>
-/// The server has a deadline at least once per heartbeat interval, and reports when its host misses one. After such a pause, queued frames
-/// are read before the timer can fire, so a local pause is not mistaken for a silent leader.
+/// The server asks its host to wake it at least once per heartbeat interval, so a late wake-up reveals that the process was paused. After
+/// such a pause, queued frames are read before the timer can fire, so that a local pause is not mistaken for a silent leader.
 /// </remarks>
 internal sealed partial class ElectionTimer(Settings settings, SeededRandom random, AdaptiveTimeout timeout, PauseMonitor pauses)
 {
@@ -29,7 +29,10 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
     /// <summary>The time at which <see cref="Advance"/> has to be called.</summary>
     public Instant Deadline => _isLeaderGone ? _electionAt : _horizon.EffectiveDeadline(_electionAt);
 
-    /// <summary>A random multiple of the timeout. A member that pauses repeatedly waits longer, so that others start first.</summary>
+    /// <summary>
+    /// The randomized delay before an election: between one and two timeouts. A member whose process pauses repeatedly waits one more
+    /// timeout, so that healthier members campaign first.
+    /// </summary>
     private TimeSpan Delay
     {
         get
@@ -39,20 +42,28 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
         }
     }
 
-    /// <summary>Returns whether the time of the election has come, even if frames are still unread.</summary>
+    /// <summary>Returns whether the election timer has expired, without waiting for received frames that are still queued.</summary>
     public bool HasElapsed(Instant now) => now >= _electionAt;
 
-    /// <summary>Returns whether the leader's link is up, and the leader was heard from within its own check-quorum timeout.</summary>
+    /// <summary>
+    /// Returns whether the leader appears to be alive: the link to it is open, and it was last heard from less than the leader's election
+    /// timeout ago.
+    /// </summary>
     public bool HearsLeader(Instant now)
     {
         var longestSilence = _leadersTimeout > settings.ElectionTimeout ? _leadersTimeout : settings.ElectionTimeout;
         return !_isLeaderLinkClosed && now - _lastHeardAt < longestSilence;
     }
 
-    /// <summary>Returns a deadline, postponed until the frames that were sent before it have been read.</summary>
+    /// <summary>
+    /// Returns the given deadline, postponed after a process pause until the frames that peers sent before the deadline have been read.
+    /// </summary>
     public Instant EffectiveDeadline(Instant deadline) => _horizon.EffectiveDeadline(deadline);
 
-    /// <summary>Starts the timer. An early pre-vote disturbs no other member: members that hear a leader refuse it.</summary>
+    /// <summary>
+    /// Starts the timer at server startup, with a delay of at most one election timeout. The early pre-vote is harmless, because members
+    /// that have a live leader reject it.
+    /// </summary>
     public void Start(bool isAlone, Instant now)
     {
         _horizon = new(now);
@@ -63,10 +74,15 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
     /// <summary>Advances the time. Returns whether an election is due.</summary>
     public bool Advance(Instant now) => HasElapsed(_isLeaderGone ? now : AdvanceHorizon(now));
 
-    /// <summary>Advances the time. Returns the instant before which all frames that others sent have been read.</summary>
+    /// <summary>
+    /// Advances the read horizon and returns it. The horizon is the time up to which all frames sent by peers have been read.
+    /// </summary>
     public Instant AdvanceHorizon(Instant now) => _horizon.Advance(now);
 
-    /// <summary>Records a delay of the host, and the last time that it is known to have run.</summary>
+    /// <summary>
+    /// Records that the host process ran <paramref name="lateness"/> later than scheduled, and was last known to be running at
+    /// <paramref name="ranAt"/>.
+    /// </summary>
     public void RecordDelay(TimeSpan lateness, Instant ranAt, Instant now) =>
         _horizon.Late(lateness, settings.HeartbeatInterval, ranAt, now);
 
@@ -80,8 +96,8 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
     public void Postpone(TimeSpan duration) => _electionAt += duration;
 
     /// <summary>
-    /// Brings the election forward, because a closed link or a lost election shows that there is no leader. A random part of a heartbeat
-    /// interval separates members that notice it at the same time.
+    /// Schedules an early election, because a closed link or a lost election shows that there is no leader. Random jitter of up to one
+    /// heartbeat interval keeps members from campaigning simultaneously.
     /// </summary>
     public void BringForward(Instant now)
     {
@@ -95,7 +111,10 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
         BringForward(now);
     }
 
-    /// <summary>Records a frame of a leader, which also ends a pending election. The caller then calls <see cref="Restart"/>.</summary>
+    /// <summary>
+    /// Records that a frame arrived from the given leader, and marks any pending election as successful. The caller must then call
+    /// <see cref="Restart"/>.
+    /// </summary>
     public void LeaderHeard(ServerId leader, Term term, Instant now)
     {
         if (_lastHeard == (leader, term) && !_isLeaderLinkClosed)
@@ -113,14 +132,20 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
         _isLeaderGone = false;
     }
 
-    /// <summary>Adopts the timeout in a heartbeat. It is bounded, since a wrong value must not keep this member waiting forever.</summary>
+    /// <summary>
+    /// Adopts the election timeout that the leader sent in a heartbeat. The value is capped, so that a bogus one cannot keep this member
+    /// waiting forever.
+    /// </summary>
     public void UseLeadersTimeout(TimeSpan value)
     {
         var longest = 8 * settings.ElectionTimeoutMax;
         _leadersTimeout = value < longest ? value : longest;
     }
 
-    /// <summary>Records that this member has voted in a new election. An election that was still pending has failed.</summary>
+    /// <summary>
+    /// Records that this member has voted in a new election. If the previous election has not produced a leader, it counts as failed, which
+    /// raises the timeout.
+    /// </summary>
     public void ElectionBegan(Instant now)
     {
         AbandonElection(now);
@@ -136,7 +161,7 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
 
     public void ElectionSucceeded() => _electionBeganAt = Instant.Never;
 
-    /// <summary>Counts the pending election as failed, if there is one.</summary>
+    /// <summary>Counts any pending election as failed, which raises the adaptive election timeout.</summary>
     public void AbandonElection(Instant now)
     {
         if (_electionBeganAt != Instant.Never)

@@ -2,10 +2,11 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>Measures the fraction of time for which this process is paused.</summary>
 /// <remarks>
-/// Time is divided into windows. A window is late if the process was paused for a third of it. After three late windows in a row a leader
-/// transfers leadership; a single pause, however long, is no reason. After one late window the member already reports itself as unreliable,
-/// so that when all members are late, all have reported it in time. After three late windows it stays unreliable for a while. That time
-/// doubles each time it pauses again, so that leadership does not alternate between members that are late.
+/// Time is divided into windows, and a window is "late" if the process was paused for at least a third of it. A leader transfers leadership
+/// after three consecutive late windows, so a single pause never causes a transfer. A member reports itself as unreliable after just one
+/// late window, so that if all members are pausing, the leader knows it before choosing a successor. After three late windows, a member
+/// stays unreliable for a backoff period. That period doubles on each recurrence, so that leadership does not bounce between members that
+/// pause.
 /// </remarks>
 internal sealed partial class PauseMonitor(Settings settings)
 {
@@ -14,18 +15,20 @@ internal sealed partial class PauseMonitor(Settings settings)
     private Instant _windowEnd, _reliableFrom;
     private TimeSpan _late;
     private int _lateWindows;
-    private int _unreliable = UnreliableMin;   // duration of the next unreliable time, in election timeouts
+    // For how many election timeouts this member will report itself as unreliable the next time it pauses repeatedly.
+    private int _unreliable = UnreliableMin;
 
     private TimeSpan Window => WindowTimeouts * settings.ElectionTimeout;
 
-    /// <summary>Whether the last three windows were all late.</summary>
+    /// <summary>Whether the process was paused for at least a third of each of the last three measurement windows.</summary>
     public bool IsLate => _lateWindows >= WindowsLate;
 
-    /// <summary>Returns whether this member should not lead.</summary>
+    /// <summary>Returns whether this process has recently paused so much that it should not become the leader.</summary>
     public bool IsUnreliable(Instant now) => _lateWindows > 0 || now < _reliableFrom;
 
     /// <summary>
-    /// Adds the pause between two batches. Only the time beyond a heartbeat interval counts: a member that is only busy runs more often.
+    /// Adds the gap between two batches to the paused time. Only the part beyond one heartbeat interval counts, because a process that is
+    /// merely busy runs more often than that.
     /// </summary>
     public void RecordRun(Instant before, Instant now)
     {
@@ -34,7 +37,9 @@ internal sealed partial class PauseMonitor(Settings settings)
             _late += now - before - settings.HeartbeatInterval;
     }
 
-    /// <summary>Ends the present window if its time is over. Returns true if it has ended and <see cref="IsLate"/> holds.</summary>
+    /// <summary>
+    /// Ends the current measurement window if it has elapsed. Returns true if it did and <see cref="IsLate"/> is now true.
+    /// </summary>
     public bool EndWindowIfDue(Instant now)
     {
         if (now < _windowEnd)
@@ -50,7 +55,7 @@ internal sealed partial class PauseMonitor(Settings settings)
     private void MarkUnreliable(Instant now)
     {
         if (now >= _reliableFrom + UnreliableMax * settings.ElectionTimeout)
-            _unreliable = UnreliableMin;   // it has been reliable for a long time
+            _unreliable = UnreliableMin;   // reset the backoff, because the process has run reliably for a long time
         _reliableFrom = now + _unreliable * settings.ElectionTimeout;
         _unreliable = Math.Min(2 * _unreliable, UnreliableMax);
     }

@@ -1,19 +1,24 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Measures for how long entries have waited for the next commit, and for this member's disk.</summary>
+/// <summary>Detects stalls by measuring how long entries have waited to be committed, and to be flushed to this member's disk.</summary>
 /// <remarks>
-/// A leader that commits nothing steps down (docs/design/consensus.md#leaders-without-progress). But it stays while the commits wait for
-/// disks that any other leader would need too (docs/design/consensus.md#slow-disks).
+/// A leader that commits nothing steps down (docs/design/consensus.md#leaders-without-progress). It does not if every majority includes a
+/// slow disk, because a new leader would be blocked too (docs/design/consensus.md#slow-disks).
 /// </remarks>
 internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout timeout, ITrace trace)
 {
-    /// <summary>How long members wait for stalled disks before they let clients look elsewhere: ZooKeeper's usual syncLimit.</summary>
+    /// <summary>
+    /// How long members tolerate stalled disks before they give up, so that clients can try another server. It matches ZooKeeper's usual
+    /// syncLimit.
+    /// </summary>
     public static readonly TimeSpan SlowDiskTimeout = TimeSpan.FromSeconds(10);
 
     private Instant _uncommittedSince = Instant.Never;
-    private Instant _commitAwaitedSince = Instant.Never;   // when the wait for this batch's commit began
+    // If the commit index advanced in this batch, the time at which the leader began to wait for that commit.
+    private Instant _commitAwaitedSince = Instant.Never;
     private Instant _unflushedSince = Instant.Never;
-    private Instant _disksStalledAt;                       // the last time at which every majority had a member that waited for its disk
+    // The last time at which slow disks blocked every majority, so that a leader change would not have helped.
+    private Instant _disksStalledAt;
 
     /// <summary>Returns the time at which a leader that has committed nothing steps down.</summary>
     public Instant CommitDeadline(TimeSpan stallTimeout) => DeadlineOfWait(_uncommittedSince, stallTimeout);
@@ -21,19 +26,28 @@ internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout t
     /// <summary>Returns the time at which a leader that has flushed nothing gives up the leadership.</summary>
     public Instant FlushDeadline(TimeSpan stallTimeout) => DeadlineOfWait(_unflushedSince, stallTimeout);
 
-    /// <summary>Returns whether this member's disk has flushed nothing for too long, whatever the disks of the others do.</summary>
+    /// <summary>
+    /// Returns whether entries have waited at least <paramref name="stallTimeout"/> for this member's disk to flush. Unlike
+    /// <c>FlushDeadline</c>, this makes no allowance for other members' disks being stalled too.
+    /// </summary>
     public bool IsDiskStuck(TimeSpan stallTimeout, Instant now) => now >= _unflushedSince + stallTimeout;
 
     public void BeginTerm() => _uncommittedSince = _commitAwaitedSince = Instant.Never;
 
-    /// <summary>Records at the end of a batch whether entries wait for this member's disk.</summary>
+    /// <summary>
+    /// Starts the flush stall timer if there are unflushed entries and it is not running, or stops it if there are none. Called at the end
+    /// of each batch.
+    /// </summary>
     public void UpdateFlushWait(bool hasUnflushed, Instant now) =>
         _unflushedSince = hasUnflushed ? StartOfWait(_unflushedSince, now) : Instant.Never;
 
-    /// <summary>Ends the wait for this member's disk, because entries were flushed or truncated.</summary>
+    /// <summary>Stops the flush stall timer, because entries were flushed or truncated.</summary>
     public void EndFlushWait() => _unflushedSince = Instant.Never;
 
-    /// <summary>Records at the end of a leader's batch whether entries wait for their commit.</summary>
+    /// <summary>
+    /// Starts the commit stall timer if there are uncommitted entries and it is not running, or stops it if there are none. Also reports
+    /// the latest commit's wait to the adaptive timeout. A leader calls this at the end of each batch.
+    /// </summary>
     public void UpdateCommitWait(bool hasUncommitted, Instant now)
     {
         if (_commitAwaitedSince != Instant.Never)
@@ -48,10 +62,14 @@ internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout t
         _uncommittedSince = Instant.Never;
     }
 
-    /// <summary>Records progress without a commit, such as a follower that catches up.</summary>
+    /// <summary>
+    /// Resets the commit stall timer when replication makes progress without a commit, for example while a follower catches up.
+    /// </summary>
     public void RecordProgress() => _uncommittedSince = Instant.Never;
 
-    /// <summary>Postpones a leader's deadlines if commits wait for disks that any other leader would need too.</summary>
+    /// <summary>
+    /// Postpones the leader's step-down deadlines if slow disks block every majority, because a new leader could not commit either.
+    /// </summary>
     /// <param name="flushed">The last entry that the leader has flushed.</param>
     /// <param name="committed">The commit index.</param>
     /// <param name="through">The instant before which all frames of others have been read.</param>
@@ -85,11 +103,15 @@ internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout t
         progress.Match <= committed && progress.Match < progress.Received;
 
     /// <summary>
-    /// Returns when a wait times out. The timeout restarts after a shared disk stall, since disks resume at different times.
+    /// Returns when a wait that began at <paramref name="since"/> times out. The timeout restarts after a stall that blocked every
+    /// majority, because the disks do not all recover at the same moment.
     /// </summary>
     private Instant DeadlineOfWait(Instant since, TimeSpan stallTimeout) => Instant.Later(since, _disksStalledAt) + stallTimeout;
 
-    /// <summary>Returns whether a voter might flush the entries of another leader.</summary>
+    /// <summary>
+    /// Returns whether the given voter might be able to flush entries if another member were the leader: it responds and its disk is not
+    /// stalled, or it is silent but another voter may be able to reach it.
+    /// </summary>
     private bool MayFlush(Peer? peer, LogIndex committed, Instant through)
     {
         if (peer is not { Counts: true })
@@ -97,7 +119,9 @@ internal sealed partial class StallDetector(PeerTracker peers, AdaptiveTimeout t
         return IsResponsive(peer, through) ? !WaitsForDisk(peer.Progress, committed) : AnotherReachesAll(committed, through);
     }
 
-    /// <summary>Returns whether some voter that could lead has links to the voters that this leader does not hear.</summary>
+    /// <summary>
+    /// Returns whether some responsive voter with a working disk is connected to all voters, including those that this leader cannot reach.
+    /// </summary>
     private bool AnotherReachesAll(LogIndex committed, Instant through)
     {
         foreach (var peer in peers)

@@ -2,7 +2,9 @@ namespace Quorate.Kernel.Consensus;
 
 internal sealed partial class Inflights
 {
-    /// <summary>Checks the byte counts, and that the appends end with the last entry that was sent.</summary>
+    /// <summary>
+    /// Checks that the byte totals match the in-flight appends, and that the newest append ends just before <paramref name="next"/>.
+    /// </summary>
     public void CheckInvariants(LogIndex match, LogIndex next)
     {
         Invariant.Holds(0 <= _receivedCount && _receivedCount <= Count && Count <= _appends.Length);

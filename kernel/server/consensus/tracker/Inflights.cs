@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// The appends that a follower has not acknowledged yet, oldest first. Their number and their bytes are bounded. Those that it has not even
-/// received must also fit into the <see cref="Window"/>.
+/// Tracks the appends that a follower has not acknowledged yet, oldest first, and limits their number and total size. Appends that are
+/// still in transit on the network are also limited by the <see cref="Window"/>.
 /// </summary>
 internal sealed partial class Inflights(Settings settings, Limits limits)
 {
@@ -16,7 +16,7 @@ internal sealed partial class Inflights(Settings settings, Limits limits)
     private readonly long _bytesMax = Math.Min(limits.InflightBytes, limits.LogRingBytes / 2);
     private readonly Append[] _appends = new Append[limits.InflightFrames];
     private int _first;
-    private int _receivedCount;   // the oldest appends, which only wait for the follower's disk
+    private int _receivedCount;   // how many of the oldest appends the follower has received but not yet flushed
     private long _bytes, _bytesInTransit;
 
     public ReplicationWindow Window { get; } = new(settings, limits);
@@ -24,26 +24,32 @@ internal sealed partial class Inflights(Settings settings, Limits limits)
     /// <summary>The number of unacknowledged appends.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Whether the leader has to wait before it sends more. The last frame may exceed the bounds in bytes.</summary>
+    /// <summary>
+    /// Whether the leader must wait before sending another append. This is checked before sending, so the last append may overshoot the
+    /// byte limits.
+    /// </summary>
     public bool IsFull => IsAtLimit || _bytesInTransit >= Window.Bytes;
 
     /// <summary>
-    /// Whether the fixed frame or byte limit is reached. The byte limit is at most half of the follower's log ring, which is assumed to be
-    /// as large as this member's.
+    /// Whether the unacknowledged appends have reached the fixed limit on their number or size. The size limit is at most half of the
+    /// follower's in-memory log, which is assumed to be as large as this member's.
     /// </summary>
     private bool IsAtLimit => Count == _appends.Length || _bytes >= _bytesMax;
 
     /// <summary>Adds an append that was sent, whose last entry is <paramref name="last"/>.</summary>
     public void Add(LogIndex last, int bytes, Instant now)
     {
-        Invariant.Holds(!IsAtLimit);   // the window may have shrunk while the entries were read from the journal
+        // IsFull may be true here, because the adaptive window can shrink while the entries are being read from the journal.
+        Invariant.Holds(!IsAtLimit);
         Invariant.Holds(Count == 0 || At(Count - 1).Last < last);
         _bytes += bytes;
         _bytesInTransit += bytes;
         At(Count++) = new(last, bytes, now, _bytesInTransit);
     }
 
-    /// <summary>Records that the follower has received the entries up to an index, and adjusts the window.</summary>
+    /// <summary>
+    /// Records that the follower has received the entries up to the given index, and adapts the replication window to the measured delay.
+    /// </summary>
     public void RecordReceived(LogIndex received, Instant now)
     {
         var countBefore = _receivedCount;
@@ -51,7 +57,7 @@ internal sealed partial class Inflights(Settings settings, Limits limits)
             _bytesInTransit -= At(_receivedCount++).Bytes;
         if (_receivedCount == countBefore)
             return;
-        // The older appends have also waited for this response, so their delays say less about the link.
+        // Measure only the newest append. The delays of older ones include time spent waiting for this cumulative response.
         var newest = At(_receivedCount - 1);
         Window.Measure(newest.Load, delay: now - newest.SentAt, now);
     }

@@ -2,10 +2,14 @@ using System.Numerics;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Tracks the round-trip time to another voter against the link's best (docs/design/consensus.md#degraded-links).</summary>
+/// <summary>
+/// Rates the link to another voter by comparing its current round-trip time with the best one seen
+/// (docs/design/consensus.md#degraded-links).
+/// </summary>
 /// <remarks>
-/// TCP turns packet loss into long delays of a few frames, which a median would miss. So each window is judged by its mean, and several
-/// windows must agree. The history survives reconnects, so that a sick member does not look healthy after a restart.
+/// TCP turns packet loss into long delays of a few frames, which a median would miss. So each measurement window is rated by its mean, and
+/// a link is degraded only after several slow windows. The history survives reconnects, so that a peer with a bad network does not look
+/// healthy after it restarts.
 /// </remarks>
 internal sealed partial class LinkQuality
 {
@@ -24,12 +28,12 @@ internal sealed partial class LinkQuality
     private (TimeSpan Newer, TimeSpan Older) _lastSamples = (LinkProbe.Unknown, LinkProbe.Unknown);
     private long _probesSinceEcho;
     private Window _window;
-    private uint _slowWindows;   // one bit per window; the lowest is the newest
+    private uint _slowWindows;   // one bit per measurement window, set if it was slow; bit 0 is the newest
     private LinkCondition _ownCondition;
 
     private struct Window
     {
-        public int Samples, QuietSamples;   // quiet: neither end was busy
+        public int Samples, QuietSamples;   // a quiet sample is one taken while neither member was saturating its links
         public TimeSpan Total, QuietTotal, PeerLateness;
     }
 
@@ -39,30 +43,36 @@ internal sealed partial class LinkQuality
     /// <summary>A moving average of the last few round trips.</summary>
     public TimeSpan Smoothed { get; private set; } = LinkProbe.Unknown;
 
-    /// <summary>The shortest round trip that has not expired.</summary>
+    /// <summary>The link's baseline: the shortest round-trip time in the current and previous <c>BaselinePeriod</c>.</summary>
     public TimeSpan Best => _best < _previousBest ? _best : _previousBest;
 
-    /// <summary>The mean round trip of the last window, at the worse end. Each end sees mainly the delays of its incoming probes.</summary>
+    /// <summary>
+    /// The mean round-trip time in the last measurement window: this member's value or the peer's, whichever is higher. Both are needed,
+    /// because each side mainly sees the delays of the probes that it receives.
+    /// </summary>
     public TimeSpan RoundTrip => LastProbe is { } probe && probe.RoundTrip > _mean ? probe.RoundTrip : _mean;
 
-    /// <summary>The condition at the worse end.</summary>
+    /// <summary>The link's condition as rated by this member or by the peer, whichever is worse.</summary>
     public LinkCondition Condition => LastProbe is { } probe && probe.Condition > _ownCondition ? probe.Condition : _ownCondition;
 
     /// <summary>Whether the link still works, and has been good for long enough to rule out a lucky streak on a lossy network.</summary>
     public bool IsSteady => !IsSilent && Condition == LinkCondition.Good && CountSlow(SteadyWindows) < SuspectWindows;
 
-    /// <summary>Whether both ends have measured a round trip in their last windows.</summary>
+    /// <summary>Whether both this member and the peer measured a round-trip time in their latest measurement window.</summary>
     public bool IsMeasured => RoundTrip != LinkProbe.Unknown;
 
     /// <summary>Whether probes are being echoed, and the last few round trips were close to the best.</summary>
     public bool IsQuick => _probesSinceEcho <= 1 && Best != LinkProbe.Unknown && !IsMuchSlower(Smoothed, Best);
 
-    /// <summary>Whether the echoes have stopped. The windows would take up to ten seconds to show that.</summary>
+    /// <summary>
+    /// Whether the peer has stopped echoing probes. This detects a dead link sooner than the measurement windows, which take up to ten
+    /// seconds.
+    /// </summary>
     private bool IsSilent => _probesSinceEcho > UnansweredProbesMax;
 
     public static bool IsMuchSlower(TimeSpan roundTrip, TimeSpan reference) => roundTrip > reference + reference + Tolerance;
 
-    /// <summary>Returns a probe with the fields that describe this link.</summary>
+    /// <summary>Creates the next probe to send on this link. The caller fills in the fields that describe the member as a whole.</summary>
     public LinkProbe NextProbe(Instant now)
     {
         _probesSinceEcho++;
@@ -76,7 +86,10 @@ internal sealed partial class LinkQuality
         };
     }
 
-    /// <summary>Takes a sample. If either end is busy, its own traffic may have caused the delay.</summary>
+    /// <summary>
+    /// Takes a round-trip sample from a received probe. If either member may be saturating its links, the sample does not count against the
+    /// network, because their own traffic may have caused the delay.
+    /// </summary>
     public void Receive(in LinkProbe probe, bool isBusy, Instant now)
     {
         if (MeasureRoundTrip(probe, now) is { } roundTrip)
@@ -91,11 +104,14 @@ internal sealed partial class LinkQuality
         _window.PeerLateness += probe.Lateness;
     }
 
-    /// <summary>Forgets the last probe. The next connection may lead to a new process with another clock.</summary>
+    /// <summary>
+    /// Forgets the peer's last probe. The peer may have restarted with a different monotonic clock, so its old timestamps are no longer
+    /// comparable.
+    /// </summary>
     public void ConnectionChanged() => LastProbe = null;
 
-    /// <summary>Judges the current window, and begins the next.</summary>
-    /// <param name="ownLateness">The total lateness of this host in the window.</param>
+    /// <summary>Rates the current measurement window as slow or not, updates the link's condition, and starts the next window.</summary>
+    /// <param name="ownLateness">The total time by which pauses delayed this process during the window.</param>
     public void EndWindow(TimeSpan ownLateness)
     {
         var window = _window;
@@ -117,11 +133,14 @@ internal sealed partial class LinkQuality
         RecordWindow(isNetworkSlow);
     }
 
-    /// <summary>Returns the round trip on this member's clock, or null if the probe has no new echo or no predecessor.</summary>
+    /// <summary>
+    /// Returns the round-trip time on this member's clock, or null if the probe echoes no new timestamp or is the first on its connection.
+    /// </summary>
     /// <remarks>
-    /// The peer holds an echo for much longer than a round trip, so a slewing clock would look like a slow link. Both ends have timed the
-    /// interval between the peer's last two probes, which converts the echo's age to this clock. The return trip in the result is thus a
-    /// weighted mean of those two probes' delays.
+    /// The time for which the peer held the timestamp before echoing it must be subtracted. That hold time is much longer than a round
+    /// trip, so even a small difference in clock rates would look like a slow link. It is therefore converted to this member's clock, using
+    /// the interval between the peer's last two probes, which both members have timed. As a result, the measured return trip is a weighted
+    /// mean of those two probes' delays.
     /// </remarks>
     private TimeSpan? MeasureRoundTrip(in LinkProbe probe, Instant now)
     {
@@ -135,7 +154,8 @@ internal sealed partial class LinkQuality
         var ownInterval = (Int128)(now - _receivedAt).Ticks;
         var echoAge = new TimeSpan((long)(probe.EchoAge.Ticks * ownInterval / peerInterval));
         var roundTrip = now - probe.Echo - echoAge;
-        return roundTrip > TimeSpan.Zero ? roundTrip : TimeSpan.Zero;   // negative if a clock changed its rate within the interval
+        // Clamp to zero: the result can be negative if either clock changed its rate between the two probes.
+        return roundTrip > TimeSpan.Zero ? roundTrip : TimeSpan.Zero;
     }
 
     private void AddSample(TimeSpan roundTrip, bool isQuiet)
@@ -149,7 +169,10 @@ internal sealed partial class LinkQuality
         _window.QuietTotal += roundTrip;
     }
 
-    /// <summary>Lowers the best only if three samples in a row agree. A clock that stops briefly makes a sample too short.</summary>
+    /// <summary>
+    /// Updates the best round-trip time, using the longest of the last three samples. A single sample is not trusted, because a clock that
+    /// stops briefly makes it too short.
+    /// </summary>
     private void UpdateBest(TimeSpan sample, Instant now)
     {
         var roundTrip = new TimeSpan(Math.Max(sample.Ticks, Math.Max(_lastSamples.Newer.Ticks, _lastSamples.Older.Ticks)));

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The links of this member with other servers, whether these are members or not.</summary>
+/// <summary>Tracks the state of this member's connections to other servers, including non-members.</summary>
 internal sealed class LinkStates(ITrace trace)
 {
     private readonly Link[] _links = new Link[byte.MaxValue + 1];
@@ -15,7 +15,10 @@ internal sealed class LinkStates(ITrace trace)
     /// <summary>Returns whether the membership in the server's last hello message on this link included this member.</summary>
     public bool ListsSelf(ServerId server) => _links[server.Value].ListsSelf;
 
-    /// <summary>Returns whether <see cref="Warn"/> was called for the present link. One warning for each link is enough.</summary>
+    /// <summary>
+    /// Returns whether <see cref="Warn"/> was already called for the current connection to the given server, so that callers warn only once
+    /// per connection.
+    /// </summary>
     public bool HasWarned(ServerId server) => _links[server.Value].HasWarned;
 
     /// <summary>Records that a link has opened or closed.</summary>
@@ -23,7 +26,7 @@ internal sealed class LinkStates(ITrace trace)
 
     public void RecordHello(ServerId server, bool listsSelf) => _links[server.Value].ListsSelf = listsSelf;
 
-    /// <summary>Logs that a server has a wrong identity.</summary>
+    /// <summary>Logs a warning about the given server's identity, and records that one was logged for the current connection.</summary>
     public void Warn(ServerId server, string text)
     {
         trace.Log(LogSeverity.Warning, 0, text);

@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>What this member knows about another member, or about a non-member that follows it.</summary>
 internal sealed class Peer(Member member, Settings settings, Limits limits)
 {
-    /// <summary>The other server, as in the present membership.</summary>
+    /// <summary>The peer's id, addresses and disk id.</summary>
     public Member Member { get; set; } = member;
 
     public ServerId Id => Member.Id;
@@ -36,7 +36,9 @@ internal sealed class Peer(Member member, Settings settings, Limits limits)
 
     public AcknowledgedEntries Acknowledged { get; } = new();
 
-    /// <summary>Whether the peer's votes, log and responses count towards a quorum.</summary>
+    /// <summary>
+    /// Whether the peer counts towards quorums. It does not while it is under repair, or while its disk is known to be rolled back.
+    /// </summary>
     public bool Counts => !Repair.IsUnderWay && !Acknowledged.IsDiskOutdated;
 
     /// <summary><see cref="Progress.Match"/> if the peer counts towards a quorum; otherwise 0.</summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The values of voters that <see cref="PeerTracker.ReachedByMajority"/> counts.</summary>
+/// <summary>Selects the per-voter value that <see cref="PeerTracker.ReachedByMajority"/> evaluates.</summary>
 internal enum VoterValue : byte
 {
     Match,
@@ -9,10 +9,13 @@ internal enum VoterValue : byte
     Linked,
 }
 
-/// <summary>The membership in force, a <see cref="Peer"/> for each other member and non-member, and the majorities among them.</summary>
+/// <summary>
+/// Holds the current membership and a <see cref="Peer"/> for every other server that receives the log, and computes quorums over them.
+/// </summary>
 /// <remarks>
-/// A member is identified by id and disk id. A server with the same id and another disk id is not the member, because its disk was wiped
-/// or its log is older than the change. It does not count its own vote and starts no election (docs/design/membership.md#disk-ids).
+/// A member is identified by both its server id and its disk id. A server may find its own id listed with a different disk id, because its
+/// disk was wiped or its log predates the disk's replacement. It then does not count its own vote and starts no election
+/// (docs/design/membership.md#disk-ids).
 /// </remarks>
 internal sealed partial class PeerTracker(ServerId self, Settings settings, Limits limits, ITrace trace)
 {
@@ -20,7 +23,7 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
     private readonly List<Peer> _peers = [];
     private readonly List<Member> _nonMembers = [];
 
-    /// <summary>The identity of this member in its frames.</summary>
+    /// <summary>The cluster id, disk id and format version that this member puts in the header of every frame.</summary>
     public PeerIdentity Identity { get; set; } = new(0, 0);
 
     /// <summary>The newest membership in the log.</summary>
@@ -31,15 +34,15 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
     /// <summary>The other members in ascending order, and then the non-members.</summary>
     public IReadOnlyList<Peer> All => _peers;
 
-    /// <summary>Whether this member is the only one, and replicates to no non-member either.</summary>
+    /// <summary>Whether this server has no peers: it is the only member, and no non-member receives its log.</summary>
     public bool IsAlone { get; private set; }
 
     public bool HasNonMembers => _nonMembers.Count > 0;
 
-    /// <summary>Whether this member and those linked with it are a majority.</summary>
+    /// <summary>Whether this member is connected to a majority of the voters, counting itself.</summary>
     public bool IsMajorityLinked => ReachedByMajority(VoterValue.Linked, own: 1) == 1;
 
-    /// <summary>Whether this member has no link with some voter.</summary>
+    /// <summary>Whether this member is disconnected from at least one voter.</summary>
     public bool LacksVoters
     {
         get
@@ -56,14 +59,17 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
     /// <summary>Enumerates <see cref="All"/> without allocating.</summary>
     public List<Peer>.Enumerator GetEnumerator() => _peers.GetEnumerator();
 
-    /// <summary>Returns whether a member is this member itself.</summary>
+    /// <summary>Returns whether the given member is this server, by both server id and disk id.</summary>
     public bool IsSelf(Member member) => member.Id == self && member.Matches(Identity.DiskId);
 
-    /// <summary>Returns whether a peer is linked, counts towards quorums, and receives entries from memory.</summary>
+    /// <summary>
+    /// Returns whether the given peer is caught up: it is connected, counts towards quorums, and receives entries from the in-memory log
+    /// rather than from the journal or a snapshot.
+    /// </summary>
     public bool IsSynced(Peer peer) =>
         Links.IsUp(peer.Id) && peer.Counts && peer.Progress.State == ProgressState.Replicate && peer.Progress.Match > LogIndex.Zero;
 
-    /// <summary>Returns the peer with an id and a disk id, or null.</summary>
+    /// <summary>Returns the peer with the given server id and disk id, or null.</summary>
     public Peer? Find(ServerId id, ulong diskId) => this[id] is { } peer && peer.Member.Matches(diskId) ? peer : null;
 
     public Member? FindNonMember(ServerId id)
@@ -84,7 +90,7 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
         if (peer is not null && peer.Member.Matches(message.Sender.DiskId))
             return peer;
         if (peer?.Member.DiskId == 0)
-            return null;   // the leader is about to append its disk id
+            return null;   // no warning: the leader is about to record this member's disk id in the membership
         peer?.HasOtherDisk = true;
         if (Links.HasWarned(from))
             return null;
@@ -104,7 +110,10 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
         this[id]?.Link.ConnectionChanged();
     }
 
-    /// <summary>Puts a membership in force. Replication to new peers begins after <paramref name="last"/>, the end of the log.</summary>
+    /// <summary>
+    /// Makes the given membership the current one, and updates the peers. Replication to new peers starts after <paramref name="last"/>,
+    /// the end of the log.
+    /// </summary>
     public void SwitchTo(Membership membership, LogIndex last, Instant now)
     {
         Membership = membership;
@@ -124,7 +133,9 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
             Track(nonMember, last, now);
     }
 
-    /// <summary>Adds a non-member, in the place of any other with its id. Does nothing if it was added before.</summary>
+    /// <summary>
+    /// Adds the given non-member, replacing any other non-member with the same server id. Does nothing if it is already tracked.
+    /// </summary>
     public void AddNonMember(Member nonMember, LogIndex last, Instant now)
     {
         if (FindNonMember(nonMember.Id) == nonMember)
@@ -148,7 +159,10 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
         SwitchTo(Membership, last, now);
     }
 
-    /// <summary>Returns the highest value that a majority of the voters has reached, of each half if the membership is joint.</summary>
+    /// <summary>
+    /// Returns the highest value of the given kind, such as the match index, that a majority of the voters has reached. A joint membership
+    /// needs a majority of both the old and the new voters. <paramref name="own"/> is this member's value.
+    /// </summary>
     public ulong ReachedByMajority(VoterValue kind, ulong own)
     {
         var voters = Membership.VoterSpan;
@@ -159,7 +173,10 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
         return JointQuorum.ReachedByMajority(incoming, outgoing);
     }
 
-    /// <summary>Returns whether this member and a peer are a majority of the voters, of each half if the membership is joint.</summary>
+    /// <summary>
+    /// Returns whether this member and the given peer alone form a quorum. A joint membership needs a majority of both the old and the new
+    /// voters.
+    /// </summary>
     public bool IsQuorumWith(Peer peer) =>
         peer.Counts && IsMajorityWith(peer, Membership.VoterSpan) && IsMajorityWith(peer, Membership.OutgoingSpan);
 
@@ -198,7 +215,7 @@ internal sealed partial class PeerTracker(ServerId self, Settings settings, Limi
             peer.BeginTerm(last, now);
         }
         if (peer.Member.PeerAddress != member.PeerAddress)
-            peer.Link = new();   // it may have moved to a distant zone
+            peer.Link = new();   // reset the round-trip baseline, because the new address may be farther away
         peer.Member = member;
         _peers.Add(peer);
     }

@@ -3,7 +3,10 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>The state that a leader uses to evaluate a follower as its successor.</summary>
 internal sealed class PlacementState
 {
-    /// <summary>The maximum number of times that handovers double the stabilization time.</summary>
+    /// <summary>
+    /// Caps the exponential backoff: each priority-based transfer to a follower doubles the time that it must stay healthy before the next
+    /// one, at most this many times.
+    /// </summary>
     private const int DoublingsMax = 7;
 
     private ResponseFlags _flags;
@@ -13,13 +16,16 @@ internal sealed class PlacementState
     /// <summary>The priority in the follower's last response.</summary>
     public int Priority { get; private set; }
 
-    /// <summary>The end of the follower's stabilization time; never while it has no priority or is not healthy.</summary>
+    /// <summary>
+    /// The time at which the follower will have been healthy long enough for a priority-based leadership transfer. It is
+    /// <c>Instant.Never</c> while the follower is unhealthy or has priority 0.
+    /// </summary>
     public Instant StableAt { get; private set; } = Instant.Never;
 
     /// <summary>Whether the follower pauses repeatedly, or did so recently.</summary>
     public bool IsUnreliable => (_flags & ResponseFlags.Unreliable) != 0;
 
-    /// <summary>Whether the follower has no link with some voter.</summary>
+    /// <summary>Whether the follower is disconnected from at least one voter.</summary>
     public bool LacksVoters => (_flags & ResponseFlags.LacksVoters) != 0;
 
     /// <summary>Whether the follower cannot apply entries, and would refuse the leadership.</summary>
@@ -32,7 +38,8 @@ internal sealed class PlacementState
     }
 
     /// <summary>
-    /// Starts the stabilization timer if the follower is healthy and it is not running; cancels it if the follower is unhealthy.
+    /// Updates the timer that a follower must outlast in good health before it can become the leader by priority. The timer starts when the
+    /// follower becomes healthy, and is canceled when it becomes unhealthy.
     /// </summary>
     public void UpdateStabilization(bool isHealthy, TimeSpan shortest, Instant now)
     {

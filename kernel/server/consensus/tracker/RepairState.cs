@@ -8,12 +8,18 @@ internal sealed class RepairState
     /// <summary>The follower's <see cref="AppendResponse.RepairToken"/>; 0 if it needs no repair.</summary>
     public ulong Token { get; private set; }
 
-    /// <summary>The last entry that the follower has acknowledged with this token. It may have acknowledged more before.</summary>
+    /// <summary>
+    /// The last entry that the follower has acknowledged since this repair began. Earlier acknowledgements do not count, because it may
+    /// have lost those entries.
+    /// </summary>
     public LogIndex Match { get; set; }
 
     public bool IsUnderWay => Token != 0;
 
-    /// <summary>Begins a repair. It is complete when the follower has the log up to an index, and a round is confirmed.</summary>
+    /// <summary>
+    /// Starts tracking a repair. It is complete once the follower has acknowledged the log up to <paramref name="index"/>, and a quorum has
+    /// confirmed this leader in <paramref name="round"/>.
+    /// </summary>
     public void Begin(ulong token, LogIndex index, ulong round)
     {
         Token = token;

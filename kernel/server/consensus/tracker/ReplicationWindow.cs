@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// The limit on the bytes of entries that a follower has not received yet. It follows the measured rate of the link, so that heartbeats
-/// and confirmations do not wait long behind entries (docs/design/consensus.md#the-replication-window).
+/// Limits the bytes of entries in transit to a follower, like a TCP congestion window. The limit adapts to the link's measured throughput,
+/// so that heartbeats and ReadIndex rounds do not queue for long behind entries (docs/design/consensus.md#the-replication-window).
 /// </summary>
 internal sealed partial class ReplicationWindow(Settings settings, Limits limits)
 {
@@ -10,7 +10,10 @@ internal sealed partial class ReplicationWindow(Settings settings, Limits limits
 
     private readonly long _floor = limits.ReplicationWindowFloor;
 
-    /// <summary>The delay that the queue may add. A follower with a slow disk may report a frame only with the next heartbeat.</summary>
+    /// <summary>
+    /// The queueing delay that is tolerated on top of the base round trip. It exceeds a heartbeat interval, because a follower with a slow
+    /// disk may not report a received frame until its next heartbeat response.
+    /// </summary>
     private readonly TimeSpan _queueDelay = 2 * settings.HeartbeatInterval;
 
     private readonly TimeSpan _halfLife = 10 * settings.HeartbeatInterval;
@@ -21,14 +24,14 @@ internal sealed partial class ReplicationWindow(Settings settings, Limits limits
     public long Bytes { get; private set; } = InitialFloors * (long)limits.ReplicationWindowFloor;
 
     /// <summary>
-    /// The size of the next frame in bytes, unless its first entry is larger. A follower hears nothing from its leader while a frame
-    /// crosses the link, so a frame is only a part of the window.
+    /// The size limit of the next append frame in bytes; only a single large entry may exceed it. It is a fraction of the window, because a
+    /// follower receives no heartbeats while a large frame is crossing the link.
     /// </summary>
     public int FrameBytes => (int)Math.Min(Bytes / Math.Min(FramesPerWindow, limits.InflightFrames), limits.PeerFrameBytes);
 
     private long InitialBytes => InitialFloors * _floor;
 
-    /// <summary>Adjusts the size to a frame that the follower has received.</summary>
+    /// <summary>Resizes the window based on the measured delay of a frame that the follower has received.</summary>
     /// <param name="load">The bytes in transit when the frame was sent, including the frame itself. All of them have arrived.</param>
     /// <param name="delay">The time from sending the frame until the follower's response.</param>
     /// <param name="now">The time of the response.</param>
@@ -43,7 +46,7 @@ internal sealed partial class ReplicationWindow(Settings settings, Limits limits
         var bytesWithinTarget = (long)(load * gain);
         var isLate = delay > target;
         if (!isLate && bytesWithinTarget < Bytes)
-            return;   // the load was too small to show what the link can carry
+            return;   // keep the window: too little data was in transit to measure the link's capacity
         Bytes = Math.Clamp(bytesWithinTarget, _floor, Math.Max(InitialBytes, limits.InflightBytes));
         _measuredAt = now;
     }

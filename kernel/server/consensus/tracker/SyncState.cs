@@ -1,22 +1,31 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>How recently a follower has had all committed entries, on its present link and in the present term.</summary>
+/// <summary>
+/// Tracks how far in time a follower lags behind the leader's commit index. It is reset when the connection or the term changes.
+/// </summary>
 internal sealed class SyncState
 {
     private (LogIndex Committed, Instant At) _target = (LogIndex.Max, default);
 
-    /// <summary>The follower is known to hold every entry committed up to this time; never until it has caught up.</summary>
+    /// <summary>
+    /// The follower is known to hold every entry that was committed up to this time. It is <c>Instant.Never</c> until the follower first
+    /// catches up.
+    /// </summary>
     private Instant _syncedAt = Instant.Never;
 
-    /// <summary>Whether the follower has needed a snapshot.</summary>
+    /// <summary>Whether the follower needed a snapshot to catch up.</summary>
     public bool NeededSnapshot { get; set; }
 
-    /// <summary>Returns whether the follower has all entries that were committed less than <paramref name="lag"/> ago.</summary>
+    /// <summary>
+    /// Returns whether the follower is less than <paramref name="lag"/> behind the leader. If so, it holds every entry that was committed
+    /// at least that long ago, but may lack newer ones.
+    /// </summary>
     public bool IsWithin(TimeSpan lag, Instant now) => _syncedAt != Instant.Never && now - _syncedAt < lag;
 
     /// <summary>
-    /// Records a response. Under writes, a follower outside of the fastest majority may never have the newest commit, so it is measured
-    /// against an earlier commit. Returns whether the follower has caught up for the first time.
+    /// Updates the follower's lag from its match index, and returns true if it has just caught up for the first time. Under constant
+    /// writes, a follower outside the fastest majority may never reach the current commit index, so it is also compared with a commit index
+    /// sampled earlier.
     /// </summary>
     public bool Update(LogIndex match, LogIndex committed, Instant now)
     {

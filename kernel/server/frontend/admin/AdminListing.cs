@@ -7,7 +7,10 @@ namespace Quorate.Kernel.Frontend;
 /// </remarks>
 internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionForm form = ConnectionForm.Full) : IAdminListing
 {
-    /// <summary>A line with its group (a session, or the second of a deadline) and its sort number in the group.</summary>
+    /// <summary>
+    /// One output line. Lines are grouped by <c>Group</c>, a session id or an expiry time in seconds, and sorted by <c>Number</c> within a
+    /// group.
+    /// </summary>
     private readonly record struct Item(long Group, ulong Number, Slice Line);
 
     private readonly Arena _lines = new();
@@ -15,7 +18,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     private int _leftOut;
     private long _hiddenBytes;
 
-    /// <summary>Returns whether the caller may see a path. Other paths are left out.</summary>
+    /// <summary>Decides whether the client that requested the listing may see a path. Paths that it may not see are omitted.</summary>
     public Predicate<ReadOnlySpan<byte>>? MaySee { get; init; }
 
     /// <inheritdoc/>
@@ -25,7 +28,8 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     public void Connection(in ConnectionView connection)
     {
         var deadline = connection.Deadline;
-        // Only the leader has the timers of sessions. Another member shows when a session would expire if it fell silent now.
+        // Only the leader tracks session expiry times. On other members, show when the session would expire if its client sent nothing
+        // more.
         if (deadline == Instant.Never && connection.Session != SessionId.None)
             deadline = now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds);
         if (form == ConnectionForm.Owner && deadline == Instant.Never)
@@ -143,7 +147,9 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     {
         if (_leftOut > 0)
             text.Add("... and "u8).Add(_leftOut).Add(" more"u8).Line();
-        if (_leftOut > 0 && IsFull)   // otherwise the only omitted paths are those hidden from the caller
+        // Report an exceeded limit only if the listing is full. If it is not, lines were omitted only because the caller may not see their
+        // paths.
+        if (_leftOut > 0 && IsFull)
             text.Cut?.Invoke(_lines.Length + _hiddenBytes > limits.ListingBytes
                 ? new("quorate.maxListingBytes", limits.ListingBytes) : new("quorate.maxListingLines", limits.ListingLines));
     }

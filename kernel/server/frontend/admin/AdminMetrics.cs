@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The mntr command: a line for each value in the table of <see cref="Metrics"/>, with ZooKeeper's names.</summary>
+/// <summary>Implements the mntr command, which prints every metric in <see cref="Metrics"/> under its ZooKeeper name.</summary>
 internal static class AdminMetrics
 {
     /// <summary>Writes all metrics that apply to the server.</summary>

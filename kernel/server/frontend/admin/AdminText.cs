@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Frontend;
 internal readonly struct AdminText(Arena arena)
 {
     private const int ValueBytesMax = 40;
-    private const long LastMillisecond = 253402300799999;   // in the year 9999
+    private const long LastMillisecond = 253402300799999;   // the end of the year 9999, the limit of DateTime
 
     /// <summary>Called with the exceeded limit when a listing is truncated.</summary>
     public Action<StateMachine.ExceededLimit>? Cut { get; init; }

@@ -3,15 +3,15 @@ namespace Quorate.Kernel.Frontend;
 /// <summary>How much of a connection a four-letter word shows.</summary>
 internal enum ConnectionForm : byte
 {
-    /// <summary>stat: the address and counters.</summary>
+    /// <summary>The form for the stat command: the address and counters.</summary>
     Short,
-    /// <summary>cons: everything.</summary>
+    /// <summary>The form for the cons command: all details.</summary>
     Full,
-    /// <summary>dump: the address and the session.</summary>
+    /// <summary>The form for the dump command: the address and the session id.</summary>
     Owner,
 }
 
-/// <summary>The text of a connection: one line without its line end.</summary>
+/// <summary>Formats a connection as one line of four-letter word output, without the trailing newline.</summary>
 internal static class ConnectionText
 {
     public static void Write(AdminText text, in ConnectionView connection, ConnectionForm form)

@@ -1,15 +1,15 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The answers to ZooKeeper's four-letter words, in plain text (docs/semantics.md#four-letter-words).</summary>
+/// <summary>Answers ZooKeeper's four-letter word commands in plain text (docs/semantics.md#four-letter-words).</summary>
 /// <remarks>
-/// The text depends only on the <see cref="IAdminView"/>. Every list has a defined order (connection number, session id, path), so that an
-/// operator can compare two answers. The answer to a command that the settings do not allow says so. An unknown command gets no answer.
+/// The output depends only on the <see cref="IAdminView"/>. Every list is sorted by connection number, session id or path, so that an
+/// operator can diff two outputs. A command that is not whitelisted gets an error message, and an unknown command gets no reply.
 /// </remarks>
 internal sealed class FourLetterWords(Settings settings, Limits limits)
 {
     private const int WordLength = 4;
 
-    /// <summary>ZooKeeper counts the root twice, as "/" and as "".</summary>
+    /// <summary>Added to the znode count to match ZooKeeper, which counts the root twice, as "/" and as "".</summary>
     internal const int RootAliases = 1;
 
     internal static readonly string[] Words =
@@ -21,7 +21,9 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
     /// <summary>Commands about the process, answered even when the server does not serve clients.</summary>
     private static readonly string[] AnsweredAlways = ["ruok", "envi", "gtmk", "stmk"];
 
-    /// <summary>Commands that only list clients or paths.</summary>
+    /// <summary>
+    /// Commands whose whole output is a list of clients or paths. If authentication is required, unauthenticated callers may not run them.
+    /// </summary>
     private static readonly string[] Listings = ["cons", "dump", "wchc", "wchp"];
 
     /// <summary>Writes the answer to a four-letter word.</summary>
@@ -77,7 +79,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
     private static void NotServing(string word, IAdminView view, AdminText text)
     {
         text.Add(word == "isro" ? "null"u8 : "This ZooKeeper instance is not currently serving requests\n"u8);
-        // Programs parse the line above; this one is for operators.
+        // Tools parse ZooKeeper's standard message above, so the explanation for operators goes on a separate line.
         if (word is "srvr" or "stat" && view.Missing is { } missing)
             text.Add(missing).Line();
     }

@@ -9,11 +9,16 @@ internal interface IAdminView
     ClockReading Now { get; }
     /// <summary>The time since the server started.</summary>
     TimeSpan Uptime { get; }
-    /// <summary>Whether clients are served. If not, most four-letter words only say so.</summary>
+    /// <summary>
+    /// Whether the server is serving clients. If not, most four-letter words just report that it is not serving requests.
+    /// </summary>
     bool IsServing { get; }
     /// <summary>Whether this member has no leader and serves reads to clients that accept a read-only server.</summary>
     bool IsReadOnly { get; }
-    /// <summary>The members that are missing for a majority, as a sentence; null if that is not why the server serves no clients.</summary>
+    /// <summary>
+    /// A message for operators that names the unreachable members, if the server is not serving because it lacks a majority; otherwise
+    /// null.
+    /// </summary>
     string? Missing { get; }
     /// <summary>The server's mode: standalone, leader, follower, observer or read-only.</summary>
     string Mode { get; }
@@ -22,7 +27,8 @@ internal interface IAdminView
     /// <summary>The number of disks that autopilot has replaced for the current members; null without autopilot.</summary>
     long? ReplacedDisks { get; }
     /// <summary>
-    /// The number of servers that are in only one of the desired-members file and the cluster; null without a usable file.
+    /// The number of servers that must be added or removed for the cluster to match the desired-members file, or null if there is no usable
+    /// file.
     /// </summary>
     long? PendingMembers { get; }
 
@@ -47,7 +53,7 @@ internal interface IAdminView
     /// <summary>The sizes on disk of the snapshots and of the journal.</summary>
     (long Snapshots, long Journal) DiskBytes { get; }
     ServerStatistics Statistics { get; }
-    /// <summary>The digests of some earlier states.</summary>
+    /// <summary>The state digests at selected earlier zxids, which the hash command prints.</summary>
     DigestLog Digests { get; }
 
     /// <summary>The value that stmk sets and gtmk returns. It has no other effect. ZooKeeper's initial value is 306.</summary>
@@ -58,7 +64,7 @@ internal interface IAdminView
 
     /// <summary>Lists every connection, including the one that sent the four-letter word.</summary>
     void ListConnections(IAdminListing to);
-    /// <summary>Lists every session with its expiry time; lists none on a member that has no session timers.</summary>
+    /// <summary>Lists every session with its expiry time. Only the leader tracks expiry times, so other members list nothing.</summary>
     void ListSessions(IAdminListing to);
     /// <summary>Lists every ephemeral znode with its session.</summary>
     void ListEphemerals(IAdminListing to);
@@ -79,17 +85,17 @@ internal interface IAdminView
 internal readonly record struct EnsembleStatus(
     Term Term, ulong Lag, ulong Rounds, int Followers, int SyncedFollowers, TimeSpan ElectionTimeout)
 {
-    /// <summary>On a leader, the number of observers that keep up with the commits.</summary>
+    /// <summary>On a leader, the number of observers that are in sync.</summary>
     public int SyncedObservers { get; init; }
-    /// <summary>On a leader, the number of servers that keep up with the commits and are not members.</summary>
+    /// <summary>On a leader, the number of non-members, such as joining servers, that are in sync.</summary>
     public int SyncedNonMembers { get; init; }
-    /// <summary>How often a follower has caught up with this member by entries alone, and with a snapshot.</summary>
+    /// <summary>How many times followers have caught up with this member from the log alone, and how many times from a snapshot.</summary>
     public (long Diff, long Snapshot) Syncs { get; init; }
-    /// <summary>The number of members that elect and commit.</summary>
+    /// <summary>The number of voting members.</summary>
     public int Voters { get; init; }
     /// <summary>The leader that the member knows, possibly the member itself; 0 without a leader.</summary>
     public ServerId Leader { get; init; }
-    /// <summary>On a leader, the number of confirmations for which syncs and pings of clients wait.</summary>
+    /// <summary>On a leader, the number of leadership confirmations that client syncs and pings are waiting for.</summary>
     public int PendingSyncs { get; init; }
     /// <summary>On a leader, the time since it was elected.</summary>
     public TimeSpan LeaderUptime { get; init; }

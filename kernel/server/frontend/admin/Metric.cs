@@ -5,21 +5,23 @@ namespace Quorate.Kernel;
 /// <summary>The form of a metric's value.</summary>
 internal enum MetricKind
 {
-    /// <summary>A number that only grows, until srst, a restart or a snapshot received from the leader.</summary>
+    /// <summary>
+    /// A number that only increases. It is reset by the srst command, a restart, or the installation of a snapshot from the leader.
+    /// </summary>
     Counter,
     /// <summary>A number that grows and shrinks.</summary>
     Gauge,
-    /// <summary>A gauge in ten-thousandths.</summary>
+    /// <summary>A fractional gauge, stored as an integer number of ten-thousandths.</summary>
     Ratio,
     /// <summary>The last, smallest and largest of a series of sizes.</summary>
     Sizes,
     /// <summary>A summary of latencies, of which ZooKeeper shows only average, minimum and maximum.</summary>
     Latency,
-    /// <summary>A summary of latencies, all of which ZooKeeper shows.</summary>
+    /// <summary>A full summary of latencies: average, minimum, maximum, count, sum and percentiles.</summary>
     Summary,
 }
 
-/// <summary>A row of the table <see cref="Metrics"/>.</summary>
+/// <summary>The definition of one metric in <see cref="Metrics"/>.</summary>
 internal sealed class Metric(
     MetricKind kind, string name, string? instrument, string description, string? unit,
     Func<IAdminView, MetricValue?> read, Action<ServerStatistics>? reset = null)
@@ -33,10 +35,15 @@ internal sealed class Metric(
     /// </summary>
     public string Name { get; } = name;
 
-    /// <summary>The name of the OpenTelemetry instrument; null if the value is always zero, or another instrument has it.</summary>
+    /// <summary>
+    /// The name of the OpenTelemetry instrument, or null if the metric needs none because it is always zero or duplicates another
+    /// instrument.
+    /// </summary>
     public string? Instrument { get; } = instrument;
 
-    /// <summary>Whether ZooKeeper has no such metric. Its name in Prometheus then begins with quorate_.</summary>
+    /// <summary>
+    /// Whether the metric is specific to Quorate and has no ZooKeeper equivalent. If so, its Prometheus name begins with quorate_.
+    /// </summary>
     internal bool IsOwn { get; init; }
 
     /// <summary>What is measured.</summary>
@@ -50,7 +57,7 @@ internal sealed class Metric(
     /// </summary>
     internal MetricValue? Read(IAdminView view) => read(view);
 
-    /// <summary>Resets the value, if it is one of those that srst resets.</summary>
+    /// <summary>Resets the metric for the srst command. Does nothing for metrics that cannot be reset, such as gauges.</summary>
     internal void Reset(ServerStatistics statistics) => reset?.Invoke(statistics);
 }
 

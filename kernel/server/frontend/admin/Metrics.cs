@@ -16,7 +16,8 @@ internal static class Metrics
     public static IReadOnlyList<Metric> All { get; } =
     [
         Gauge("ephemerals_count", "quorate.znodes.ephemeral", "Ephemeral znodes.", view => view.EphemeralCount),
-        // The host counts connections itself, from the moment when it accepts them.
+        // This metric has no OpenTelemetry instrument here, because the host publishes its own count, which includes connections that it
+        // has only just accepted.
         Gauge("num_alive_connections", null, "Open client connections.", view => view.ConnectionCount),
         Gauge("outstanding_requests", "quorate.requests.outstanding", "Requests awaiting a reply.", view => view.OutstandingRequests),
         Gauge("znode_count", "quorate.znodes", "Znodes; the root counts twice.", view => view.ZnodeCount + FourLetterWords.RootAliases),
@@ -33,7 +34,7 @@ internal static class Metrics
         Gauge("uptime", "quorate.uptime", "Time since the server started.", view => Milliseconds(view.Uptime), "ms"),
         new(MetricKind.Ratio, "connection_drop_probability", null, "Share of connections dropped at random. Always 0.", null, _ => new()),
 
-        // A server with such an error stops.
+        // Always zero, because a server that hits an unrecoverable error stops.
         new(
             MetricKind.Counter, "unrecoverable_error_count", null, "Unrecoverable errors. Always zero.", null,
             _ => new()),
@@ -156,7 +157,9 @@ internal static class Metrics
         string name, string? instrument, string description, Func<IAdminView, long> read, string? unit = null, bool isOwn = false) =>
         new(MetricKind.Gauge, name, instrument, description, unit, view => new(read(view))) { IsOwn = isOwn };
 
-    /// <summary>Creates the row of a limit on the state. It has no value until a leader has set the limits.</summary>
+    /// <summary>
+    /// Defines a gauge for one of the limits on the size of the replicated state. It has no value until a leader has set the limits.
+    /// </summary>
     private static Metric Limit(string name, string instrument, string key, Func<StateSize, long> read, string? unit = null) =>
         new(
             MetricKind.Gauge, name, instrument, $"The value of {key} set by the leader.", unit,
@@ -165,7 +168,7 @@ internal static class Metrics
             IsOwn = true,
         };
 
-    /// <summary>Creates the row of a gauge that a server has only in an ensemble.</summary>
+    /// <summary>Defines a gauge that cluster members report, but standalone servers do not.</summary>
     private static Metric Member(
         string name, string instrument, string description, Func<EnsembleStatus, long> read, string? unit = null,
         bool onlyLeader = false, bool isOwn = false) =>
@@ -176,7 +179,7 @@ internal static class Metrics
             IsOwn = isOwn,
         };
 
-    /// <summary>Creates the row of a gauge that a server has only with an autopilot.</summary>
+    /// <summary>Defines a gauge that is reported only when the autopilot is enabled.</summary>
     private static Metric Autopilot(string name, string instrument, string description, Func<IAdminView, long?> read) =>
         new(MetricKind.Gauge, name, instrument, description, null, view => read(view) is { } value ? new(value) : null) { IsOwn = true };
 

@@ -12,23 +12,35 @@ internal sealed class AuditTrail(ITrace trace)
     /// <summary>The offset of a reply's error code, after the frame length, the xid and the zxid.</summary>
     private const int ErrorAt = sizeof(int) + sizeof(int) + sizeof(long);
 
-    /// <summary>The lengths at which names are truncated. The limit is lower for unverified names, which any client can choose.</summary>
+    /// <summary>
+    /// The lengths at which user names are truncated in audit records. The limit is lower for unverified names, which any client can
+    /// choose.
+    /// </summary>
     private const int VerifiedLength = 256, UnverifiedLength = 64;
 
-    /// <summary>The connections, open or closed, whose writes are not all applied.</summary>
+    /// <summary>
+    /// The connections that have writes still to be applied, by session. Closed connections are kept too, because the audit records need
+    /// their addresses.
+    /// </summary>
     private readonly Dictionary<SessionId, Connection> _writers = [];
 
     /// <summary>The fields shared by all audit records of one request.</summary>
     private readonly record struct Author(string User, byte[]? Endpoint, SessionId Session, Zxid Zxid = default);
 
-    /// <summary>Remembers a writing connection for the audit records, until its writes are applied or its session moves or ends.</summary>
+    /// <summary>
+    /// Remembers a connection that has proposed a write, so that the audit record can name its client. It is kept until its writes are
+    /// applied, or its session moves or ends.
+    /// </summary>
     public void Proposed(Connection connection)
     {
         if (trace.SeesRequests)
             _writers[connection.Session] = connection;
     }
 
-    /// <summary>Reports an applied entry if this member has proposed it, under its id and disk id.</summary>
+    /// <summary>
+    /// Writes the audit records for an applied entry if this member proposed it. <paramref name="self"/> and <paramref name="diskId"/>
+    /// identify this member.
+    /// </summary>
     public void Applied(
         ServerId self, ulong diskId, Machine machine, in Command command, in Outcome outcome, Changes changes, ReadOnlySpan<byte> reply)
     {
@@ -66,14 +78,16 @@ internal sealed class AuditTrail(ITrace trace)
             ReportMultiRead(connection, record, new(reader.Rest));
     }
 
-    /// <summary>Reports a request that was refused without an entry.</summary>
+    /// <summary>Audits a request that was rejected locally, without being proposed to the log.</summary>
     public void Refused(Connection connection, OpCode op, ReadOnlySpan<byte> record, ErrorCode error)
     {
         if (trace.SeesRequests)
             Report(AuthorOf(connection, connection.Identities), op, PathOf(op, record), error);
     }
 
-    /// <summary>Reports an auth packet that has failed or added an identity. The path is its scheme.</summary>
+    /// <summary>
+    /// Audits an auth packet that failed or that added an identity. The audit record's path field holds the authentication scheme.
+    /// </summary>
     /// <remarks>A client may put user:password in the scheme field by mistake, so the scheme is cut at the first colon.</remarks>
     public void Authenticated(Connection connection, ReadOnlySpan<byte> identities, ReadOnlySpan<byte> scheme, ErrorCode error)
     {
@@ -84,7 +98,7 @@ internal sealed class AuditTrail(ITrace trace)
         Report(AuthorOf(connection, identities), OpCode.Auth, shownScheme, error);
     }
 
-    /// <summary>Reports a SASL exchange that has failed, with the user that it has named, if any.</summary>
+    /// <summary>Audits a failed SASL exchange, including the user name that the client claimed, if any.</summary>
     public void SaslFailed(Connection connection, ReadOnlySpan<byte> claimed)
     {
         if (!trace.SeesRequests)
@@ -98,7 +112,8 @@ internal sealed class AuditTrail(ITrace trace)
 
     private void ReportWrite(in Command command, in Outcome outcome, ReadOnlySpan<byte> reply)
     {
-        // An entry from before a restart has no connection.
+        // Use the session's connection only if it is the one that sent this write. There is none for an entry that was proposed before a
+        // restart.
         if (_writers.TryGetValue(command.Session, out var connection) && connection.Attachment != command.Attachment)
             connection = null;
         if (connection?.Requests.LastSequence == command.Sequence)
@@ -106,7 +121,7 @@ internal sealed class AuditTrail(ITrace trace)
         var user = Describe(new(command.Identities), new(connection?.Login.ListedDigests));
         var author = new Author(user, connection?.Endpoint, command.Session, outcome.Zxid);
         var isDone = outcome.Error == ErrorCode.Ok;
-        // Only the reply has the number of a sequential znode.
+        // For a successful create, take the path from the reply: only that path includes a sequential znode's suffix.
         var hasCreated = isDone && command.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl;
         if (command.Op == OpCode.Multi && isDone)
             ReportMulti(author, command.Body, new(reply));
@@ -169,7 +184,8 @@ internal sealed class AuditTrail(ITrace trace)
             var name = isDigest ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))] : identity.Id;
             if (isDigest && !listed.Contains(identity.Scheme, identity.Id))
             {
-                // Drop the older names, so that each auth packet's record shows the name that it added.
+                // If the list of names is too long, drop the older ones, so that an auth packet's audit record always shows the name that
+                // it added.
                 if (unverified.Length > UnverifiedLength)
                     unverified.Clear().Append(",…");
                 Append(unverified, "unverified"u8, name, UnverifiedLength);
@@ -187,7 +203,7 @@ internal sealed class AuditTrail(ITrace trace)
 
     private static void Append(StringBuilder text, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> name, int lengthMax)
     {
-        // Truncation may split a UTF-8 sequence.
+        // Truncation may split a UTF-8 sequence, so trim the resulting replacement character.
         var shown = name.Length > lengthMax
             ? Encoding.UTF8.GetString(name[..lengthMax]).TrimEnd('\ufffd') + "…" : Encoding.UTF8.GetString(name);
         text.Append(',').Append(Encoding.UTF8.GetString(kind)).Append(name.IsEmpty ? "" : ":")

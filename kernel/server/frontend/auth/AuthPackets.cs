@@ -2,20 +2,29 @@ using Quorate.Kernel.Frontend;
 
 namespace Quorate.Kernel;
 
-/// <summary>Auth and sasl packets without their passwords: the content of <see cref="InputKind.ClientAuth"/>.</summary>
+/// <summary>Removes passwords from auth and SASL packets, producing the payload of <see cref="InputKind.ClientAuth"/>.</summary>
 /// <remarks>
-/// The server answers such a packet like the original. <see cref="ClientScheduler{TPorts}"/> delivers them, which keeps passwords out of
-/// the inputs and the state of the server.
+/// <see cref="ClientScheduler{TPorts}"/> delivers these sanitized packets instead of the originals, so that passwords never appear in the
+/// server's inputs or state. The server's replies are the same as for the originals.
 /// </remarks>
 internal static class AuthPackets
 {
-    /// <summary>The type of an auth packet whose digest is listed, or the super user's. The type that the client sent is dropped.</summary>
+    /// <summary>
+    /// The value of an auth packet's type field that marks its digest as verified: it is in quorate.digestFile, or is the superuser's. The
+    /// type that the client sent is always overwritten.
+    /// </summary>
     private const int ListedType = 1;
 
-    /// <summary>Whether the record of an auth packet from <see cref="TryRemovePassword"/> has a digest that the operator listed.</summary>
+    /// <summary>
+    /// Returns whether <see cref="TryRemovePassword"/> marked the given auth packet's digest as verified: it is in quorate.digestFile, or
+    /// is the superuser's.
+    /// </summary>
     public static bool IsListed(ReadOnlySpan<byte> record) => new JuteReader(record).Int() == ListedType;
 
-    /// <summary>Whether a first frame is an auth or sasl packet in the place of a ConnectRequest. It is refused in any case.</summary>
+    /// <summary>
+    /// Returns whether a connection's first frame is an auth or SASL packet instead of a ConnectRequest. The server always rejects such a
+    /// frame.
+    /// </summary>
     public static bool IsPremature(ReadOnlySpan<byte> frame) =>
         RequestHeader.TryRead(frame, out var header, out _) && header.Op is OpCode.Auth or OpCode.Sasl
         && !ConnectRequest.TryRead(frame, out _);

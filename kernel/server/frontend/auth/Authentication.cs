@@ -1,13 +1,16 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The handling of auth and sasl packets, and the check for required schemes (docs/protocol.md#authentication).</summary>
-/// <remarks>Packets are handled when read, outside the order of requests. Their replies may overtake others, and carry zxid 0.</remarks>
+/// <summary>Handles auth and SASL packets, and enforces the required authentication schemes (docs/protocol.md#authentication).</summary>
+/// <remarks>
+/// These packets are handled as soon as they arrive, bypassing the connection's request queue. Their replies may overtake those of earlier
+/// requests, and carry zxid 0.
+/// </remarks>
 internal sealed class Authentication(
     Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
 {
     /// <summary>
-    /// The maximum number of auth and sasl packets before login. All their replies fit in the socket buffer, even if the client does not
-    /// read.
+    /// The maximum number of auth and SASL packets that a client may send before it is authenticated. It is low enough that all the replies
+    /// fit in the socket buffer, even if the client never reads them.
     /// </summary>
     public const int LoginPacketsMax = 64;
 
@@ -43,7 +46,8 @@ internal sealed class Authentication(
         }
         if (request.Scheme.SequenceEqual(Schemes.Ensemble) && _ensembleNames is not null)
         {
-            // After an error reply the client would give up. If the connection closes without a reply, the client tries its next server.
+            // If the client names another cluster, close the connection without a reply, so that it tries its next server. An error reply
+            // would make it give up.
             if (IsThisEnsemble(request.Credentials))
                 Reply(connection, xid, ErrorCode.Ok, effects);
             else
@@ -75,8 +79,8 @@ internal sealed class Authentication(
         Reply(connection, xid, ErrorCode.Ok, effects);
     }
 
-    /// <summary>Handles a sasl packet that the host has not evaluated. Like ZooKeeper without SASL, it answers with a null token.</summary>
-    /// <remarks>kazoo would then resend its token forever, so the second packet is rejected.</remarks>
+    /// <summary>Handles a SASL packet when SASL is not configured. Like ZooKeeper, it replies with a null token.</summary>
+    /// <remarks>The kazoo client reacts to a null token by resending its own forever, so a second SASL packet is rejected.</remarks>
     public void Sasl(Connection connection, int xid, ReadOnlySpan<byte> record, Effects effects)
     {
         var reader = new JuteReader(record);
@@ -89,7 +93,7 @@ internal sealed class Authentication(
             ReplyToken(connection, xid, ErrorCode.Ok, default, effects);
     }
 
-    /// <summary>Handles a sasl packet that the host has evaluated.</summary>
+    /// <summary>Handles the result of a SASL authentication step, which the host has performed for a client's SASL packet.</summary>
     public void Sasl(Connection connection, in SaslStep step, Effects effects)
     {
         if (!step.Fault.IsEmpty || connection.Login.IsSaslOver)
@@ -100,7 +104,7 @@ internal sealed class Authentication(
             RefuseSasl(connection, step.Xid, TooManyIdentities, effects);
     }
 
-    /// <summary>Whether a connection may send requests: it has the identities that the settings require.</summary>
+    /// <summary>Returns whether the given connection has authenticated as the settings require, and may therefore send requests.</summary>
     public bool HasLoggedIn(Connection connection) =>
         HasRequiredScheme(connection) && !LacksVerifiedIdentity(connection, new(connection.Identities));
 
@@ -113,7 +117,9 @@ internal sealed class Authentication(
         Refuse(connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth, fault, effects);
     }
 
-    /// <summary>Returns why the connection may not have the identities in <see cref="_proven"/>; null if it may.</summary>
+    /// <summary>
+    /// Returns the reason to reject the identities that an auth packet produced in <see cref="_proven"/>, or null if they are acceptable.
+    /// </summary>
     private string? FaultOfProvenIdentities(Connection connection, bool isUnlistedDigest)
     {
         if (_proven.Length > limits.IdentityBytes)

@@ -3,7 +3,9 @@ using System.Security.Cryptography;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The authentication schemes turn auth packets and certificates into identities (docs/protocol.md#authentication).</summary>
+/// <summary>
+/// Implements the authentication schemes, which turn auth packets and certificates into identities (docs/protocol.md#authentication).
+/// </summary>
 /// <remarks>
 /// A wrong password is not a failure: as in ZooKeeper, it yields a digest identity that matches no ACL. Authentication fails only for a
 /// scheme that is unknown, disabled, or not proven by the host; then the connection is closed. An identity is never added twice. The caller
@@ -48,7 +50,9 @@ internal sealed class AuthenticationProviders
         return scheme.SequenceEqual(Schemes.Ip);
     }
 
-    /// <summary>Appends the identities that the host has verified, and super if a certificate is the super user's.</summary>
+    /// <summary>
+    /// Appends the identities that the host has verified. Also appends the "super" identity if the client's certificate is the superuser's.
+    /// </summary>
     public void AddVerified(Identities verifiedIdentities, ReadOnlySpan<byte> existing, JuteWriter appendTo)
     {
         var start = appendTo.Position;
@@ -60,7 +64,9 @@ internal sealed class AuthenticationProviders
         }
     }
 
-    /// <summary>Appends the identity that a SASL exchange has proven, and super if it is a super user's.</summary>
+    /// <summary>
+    /// Appends the identity that a SASL exchange has authenticated. Also appends the "super" identity if that user is a superuser.
+    /// </summary>
     public void AddSasl(ReadOnlySpan<byte> identity, ReadOnlySpan<byte> existing, JuteWriter appendTo)
     {
         var start = appendTo.Position;
@@ -70,7 +76,9 @@ internal sealed class AuthenticationProviders
                 Add(Schemes.Super, default, existing, appendTo, start);
     }
 
-    /// <summary>Appends, as a buffer, the id that user:password proves: the user, a colon and a hash.</summary>
+    /// <summary>
+    /// Computes the digest id, "user:hash", for the given "user:password" credentials, and appends it as a length-prefixed buffer.
+    /// </summary>
     public static void WriteDigestId(ReadOnlySpan<byte> credentials, string algorithm, JuteWriter appendTo)
     {
         var colon = credentials.IndexOf((byte)':');
@@ -91,7 +99,8 @@ internal sealed class AuthenticationProviders
         else
             WriteDigestId(credentials, _hash, appendTo);
 
-        // The identity can only be compared after it is written. If it is not new, it is removed again.
+        // The digest id is computed directly into the output, so check for a duplicate afterwards, and undo the write if the connection
+        // already has it.
         var id = appendTo.Arena.Written[(length + sizeof(int))..];
         var isSuper = _superDigest is not null && id.SequenceEqual(_superDigest);
         if (new Identities(existing).Contains(Schemes.Digest, id))

@@ -16,16 +16,21 @@ internal sealed class CallerAccess(Tree tree, byte[] identities, bool skipAcl)
     /// <summary>The work of the ACL checks so far, in bytes touched.</summary>
     public long Work => _access.Work.Bytes;
 
-    /// <summary>Returns whether a znode may be read.</summary>
+    /// <summary>Returns whether the caller has read permission on the given znode.</summary>
     public bool MayRead(int slot) => _access.Allows(tree.Acls, tree.AclOf(slot), Permissions.Read, identities, skipAcl);
 
-    /// <summary>Returns whether a znode may be shown: it may be read, and so may its parent.</summary>
+    /// <summary>
+    /// Returns whether the given znode may be shown to the caller, which requires read permission on both the znode and its parent.
+    /// </summary>
     public bool MayShow(int slot) => MayRead(slot) && (slot == Tree.Root || MayRead(tree.ParentOf(slot)));
 
-    /// <summary>Returns whether a path may be shown: its parent exists and may be read, and so may its znode if there is one.</summary>
+    /// <summary>
+    /// Returns whether the given path may be shown to the caller. The parent must exist and be readable. If the znode itself exists, it
+    /// must be readable too.
+    /// </summary>
     public bool MaySee(ReadOnlySpan<byte> path)
     {
-        // A client can watch an arbitrary string, including terminal escape sequences.
+        // Never show an invalid path: a client can set a watch on any string, including terminal escape sequences.
         if (!Paths.IsValid(path))
             return false;
         var (parent, slot) = (tree.Find(Paths.Parent(path)), tree.Find(path));

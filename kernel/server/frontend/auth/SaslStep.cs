@@ -1,9 +1,11 @@
 namespace Quorate.Kernel;
 
-/// <summary>The result of a sasl packet that the host has evaluated: the content of <see cref="InputKind.ClientSasl"/>.</summary>
+/// <summary>
+/// The result of one step of SASL authentication, performed by the host. It is the payload of <see cref="InputKind.ClientSasl"/>.
+/// </summary>
 /// <remarks>
-/// A host that supports SASL keeps the sasl packets of clients, and delivers these steps instead. A host that does not support it delivers
-/// the packets, and the kernel answers them as a ZooKeeper server without SASL does.
+/// A host that supports SASL processes clients' SASL packets itself, and passes only these results to the kernel. Any other host passes the
+/// packets on, and the kernel answers them like a ZooKeeper server without SASL.
 /// </remarks>
 internal readonly ref struct SaslStep
 {

@@ -29,8 +29,8 @@ public readonly ref struct ClientOrigin
         Identities.Write(new(into), scheme, id);
 
     /// <summary>
-    /// Encodes the identity of the local operator, who can read the server's files anyway. It is a superuser that may change the membership
-    /// even if reconfig is disabled.
+    /// Encodes the identity of the local operator: a superuser that may change the membership even if reconfig is disabled. This is safe
+    /// because the local operator can already read the server's files.
     /// </summary>
     internal static void WriteOperator(Arena into) => WriteIdentity(into, Schemes.Super, Schemes.LocalOperator);
 

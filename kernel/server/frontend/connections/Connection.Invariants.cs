@@ -7,7 +7,7 @@ internal sealed partial class Connection
     /// <summary>Whether the connection has a replicated session.</summary>
     public bool IsAttached => State is ConnectionState.Established or ConnectionState.Closing;
 
-    /// <summary>The unanswered frames of an attached connection that are not in its request queue.</summary>
+    /// <summary>The number of unanswered pings. Pings count as unanswered frames, but never enter the request queue.</summary>
     public int UnansweredPings => IsAttached ? Traffic.Unanswered - Requests.Count : 0;
 
     public void CheckInvariants()
@@ -19,7 +19,7 @@ internal sealed partial class Connection
         Statistics.CheckInvariants();
         CheckUnanswered();
 
-        // Buffers are counted when a frame arrives, and may have shrunk since.
+        // The recorded buffer size is only an upper bound: it is updated when a frame arrives, and the buffers may have shrunk since.
         Invariant.Holds(State == ConnectionState.Fresh || Traffic.BufferBytes >= BufferBytes);
     }
 

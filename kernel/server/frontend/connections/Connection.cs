@@ -19,10 +19,12 @@ internal enum ConnectionState : byte
     Gone,
 }
 
-/// <summary>A client connection. Slots are reused: code that keeps the object must check <see cref="IsGone"/> before each use.</summary>
+/// <summary>
+/// A client connection. Its slot is reused after it closes, so code that holds a reference must check <see cref="IsGone"/> before each use.
+/// </summary>
 /// <remarks>
-/// Each mechanism keeps its state in a field of its own. These fields are structs, so that they cost no further objects. Use them in
-/// place: a change to a copy is lost.
+/// Each frontend component keeps its per-connection state in a separate field. These fields are mutable structs, to avoid allocations, so
+/// modify them in place: a change to a copy is lost.
 /// </remarks>
 internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpoint, WallTime established)
 {
@@ -63,10 +65,10 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
     /// <inheritdoc cref="LoginState.Identities"/>
     public ReadOnlySpan<byte> Identities => Login.Identities;
 
-    /// <summary>The session; while the connection is being established, the session to attach.</summary>
+    /// <summary>The connection's session id. During the handshake, this is the session that the client asked to resume, if any.</summary>
     public SessionId Session { get; private set; }
 
-    /// <summary>The session's row in the machine's table.</summary>
+    /// <summary>The session's row in the state machine's session table.</summary>
     public int Row { get; private set; } = Sessions.None;
 
     public uint Attachment { get; private set; }
@@ -77,17 +79,23 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
 
     public UInt128 Password { get; private set; }
 
-    /// <summary>Whether the ConnectRequest had the optional last byte.</summary>
+    /// <summary>
+    /// Whether the ConnectRequest included the optional trailing readOnly flag. The response includes the flag only if the request did.
+    /// </summary>
     public bool HasReadOnly { get; private set; }
 
     /// <summary>Whether the client accepts a read-only server.</summary>
     public bool AcceptsReadOnly { get; private set; }
 
-    /// <summary>Whether the ConnectRequest asked if pongs are confirmed; if so, the response says that they are.</summary>
+    /// <summary>
+    /// Whether the client asked for Quorate's confirmed pongs extension, which guarantees that a ping is answered only after a majority has
+    /// confirmed the leader.
+    /// </summary>
     public bool AsksForConfirmedPongs { get; private set; }
 
     /// <summary>
-    /// The memory for requests and identities, in bytes. Early frames count twice, because their arena grows by doubling.
+    /// The memory used by the connection's requests and identities, in bytes. Frames received during the handshake count twice, because
+    /// their buffer grows by doubling.
     /// </summary>
     public long BufferBytes => Requests.BufferBytes + 2L * (_earlyFrames?.Length ?? 0) + Identities.Length;
 
@@ -104,7 +112,10 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
     }
 
     /// <summary>Records the session that an applied entry has created or attached.</summary>
-    /// <remarks>During a rollback window, the session's password differs from the proposed password.</remarks>
+    /// <remarks>
+    /// The session's password can differ from the proposed one: in the rollback window after a takeover, new sessions get passwords that
+    /// ZooKeeper would accept.
+    /// </remarks>
     public void Establish(SessionId session, int row, uint attachment, int timeoutMilliseconds, UInt128 password)
     {
         State = ConnectionState.Established;
@@ -122,10 +133,12 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
         Session = session;
     }
 
-    /// <summary>Accepts no further requests, because the newest request ends the connection.</summary>
+    /// <summary>Stops accepting requests. Called when the latest request, such as closeSession, will close the connection.</summary>
     public void BeginClosing() => State = ConnectionState.Closing;
 
-    /// <summary>Marks the connection as closed and releases its records, because queues may refer to it for some more time.</summary>
+    /// <summary>
+    /// Marks the connection as closed. Its request buffers are released immediately, because queues may keep the object alive for a while.
+    /// </summary>
     public void MarkGone()
     {
         State = ConnectionState.Gone;
@@ -142,7 +155,10 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
         writer.Bool(isHashed);
     }
 
-    /// <summary>Takes the early frames, each encoded as a buffer and whether it is hashed; null if there are none.</summary>
+    /// <summary>
+    /// Removes and returns the frames that arrived before the session was established, or null if there are none. Each is encoded as a
+    /// length-prefixed buffer followed by its <c>isHashed</c> flag.
+    /// </summary>
     public Arena? TakeEarlyFrames()
     {
         var frames = _earlyFrames;
@@ -150,7 +166,10 @@ internal sealed partial class Connection(ConnectionId id, int slot, byte[] endpo
         return frames;
     }
 
-    /// <summary>Records that an exceeded limit is being logged. Returns false if it is the limit last logged for this connection.</summary>
+    /// <summary>
+    /// Returns whether to log that the given limit was exceeded, and remembers the limit. Returns false if it is the one last logged for
+    /// this connection, to avoid repeated warnings.
+    /// </summary>
     public bool TryMarkLogged(ExceededLimit limit)
     {
         if (limit == _loggedLimit)

@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The data of a connection that cons shows. Latencies are in milliseconds.</summary>
+/// <summary>The details of a connection that the cons command prints. Latencies are in milliseconds.</summary>
 internal readonly ref struct ConnectionView
 {
     public required ConnectionId Id { get; init; }
@@ -18,7 +18,10 @@ internal readonly ref struct ConnectionView
     /// timers.
     /// </summary>
     public required Instant Deadline { get; init; }
-    /// <summary>The session; none before the handshake is complete. Then the following properties have no meaning.</summary>
+    /// <summary>
+    /// The session id, or <c>SessionId.None</c> until the handshake completes. <c>TimeoutMilliseconds</c> and <c>Established</c> are
+    /// meaningful only with a session.
+    /// </summary>
     public required SessionId Session { get; init; }
     public int TimeoutMilliseconds { get; init; }
     public WallTime Established { get; init; }

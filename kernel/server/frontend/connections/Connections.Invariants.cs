@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Frontend;
 
 internal sealed partial class Connections
 {
-    /// <summary>Adds up a value of all open connections.</summary>
+    /// <summary>Returns the sum of <paramref name="valueOf"/> over all open connections.</summary>
     public long Sum(Func<Connection, long> valueOf)
     {
         var sum = 0L;
@@ -55,7 +55,7 @@ internal sealed partial class Connections
         Invariant.Holds(!connection.IsAttached || FindBySession(connection.Session) == connection);
         Invariant.Holds(watches.CountOf(slot) <= limits.WatchesPerConnection && watches.BytesOf(slot) <= connection.Watches.MostBytes);
 
-        // No session expiry would close these connections.
+        // New and read-only connections need their own deadline, because session expiry would never close them.
         var needsDeadline = connection.State is ConnectionState.Fresh or ConnectionState.ReadOnly;
         var closesAt = needsDeadline ? connection.HandshakeDeadline : Instant.Never;
         Invariant.Holds(_handshakes.Of(slot) == closesAt);

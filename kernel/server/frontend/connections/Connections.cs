@@ -2,7 +2,9 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The client connections of this server, by id, by slot, and by session, with the limits on their number and buffers.</summary>
+/// <summary>
+/// Holds this server's client connections, indexed by id, slot and session, and enforces the limits on their number and buffer memory.
+/// </summary>
 internal sealed partial class Connections(Settings settings, Limits limits, WatchTable watches, ServerStatistics statistics, ITrace trace)
 {
     /// <summary>
@@ -11,7 +13,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     /// </summary>
     private const int WatchesPerBatch = 1 << 14;
 
-    /// <summary>The memory that a delayed event takes besides its frame, in bytes.</summary>
+    /// <summary>The memory overhead of a delayed watch event in addition to its frame, in bytes.</summary>
     private const int DelayedEventOverhead = 128;
 
     private readonly Dictionary<ConnectionId, Connection> _byId = [];
@@ -19,24 +21,25 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     private readonly Deadlines _handshakes = new(), _delayedEvents = new();
     private readonly List<Connection?> _slots = [];
     private readonly List<int> _freeSlots = [];
-    private readonly Queue<int> _closedWithWatches = new();   // their slots are free when their watches are removed
+    // The slots of closed connections that still have watches. A slot cannot be reused until its watches are removed.
+    private readonly Queue<int> _closedWithWatches = new();
     private int _watchesToRemove = WatchesPerBatch;
 
     /// <summary>The time of the current step.</summary>
     public ClockReading Now { get; set; }
 
-    /// <summary>The work for the frames that were received and sent.</summary>
+    /// <summary>Measures the work spent on receiving and sending frames, in bytes touched.</summary>
     public WorkMeter Work { get; } = new();
 
     public int Count => _slots.Count - _freeSlots.Count - _closedWithWatches.Count;
 
-    /// <summary>The number of unanswered requests, without those of clients that do not read their replies.</summary>
+    /// <summary>The total number of unanswered requests, excluding those of clients that have stopped reading their replies.</summary>
     public int Unanswered { get; private set; }
 
     /// <summary>The memory for the requests and identities of all connections, in bytes, as last counted.</summary>
     public long BufferBytes { get; private set; }
 
-    /// <summary>The memory of connections and watches, in bytes.</summary>
+    /// <summary>The long-lived client memory in bytes: connections and watches, as opposed to requests and replies.</summary>
     public long LastingBytes => (long)Count * limits.ConnectionBytes + watches.Bytes;
 
     /// <summary>
@@ -58,8 +61,8 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     public long DelayedEventBytes { get; private set; }
 
     /// <summary>
-    /// Whether another event may be delayed. A single step may send all delayed events, so they share the per-transaction notification
-    /// limit.
+    /// Whether there is capacity to delay another watch event. All delayed events may be sent in a single step, so their total size is
+    /// capped at the notification limit of one transaction.
     /// </summary>
     public bool MayDelayEvent => DelayedEventBytes < limits.NotificationBytesPerTransaction;
 
@@ -69,7 +72,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     /// <summary>Finds the connection of a session on this server; null if there is none.</summary>
     public Connection? FindBySession(SessionId session) => _bySession.GetValueOrDefault(session);
 
-    /// <summary>Returns whether a connection is closed, and its session has another connection to this server.</summary>
+    /// <summary>Returns whether the given connection is closed and its session has since reconnected to this server.</summary>
     public bool IsReplaced(Connection connection) => connection.IsGone && _bySession.ContainsKey(connection.Session);
 
     /// <summary>Adds a connection; returns null if there are too many.</summary>
@@ -119,14 +122,14 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         }
     }
 
-    /// <summary>Records the session of a connection.</summary>
+    /// <summary>Registers the given connection as its session's current connection on this server.</summary>
     public void Bind(Connection connection)
     {
         _bySession[connection.Session] = connection;
         trace.SessionConnected(connection.Session, connection.Endpoint, connection.TimeoutMilliseconds);
     }
 
-    /// <summary>Closes a connection after its pending output.</summary>
+    /// <summary>Closes the given connection once its pending output, including delayed watch events, has been sent.</summary>
     public void Close(Connection connection, Effects effects)
     {
         if (connection.IsGone)
@@ -165,7 +168,10 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
             Remove(connection);
     }
 
-    /// <summary>Counts the buffers of a connection again, and enforces <see cref="BufferBytesMax"/>.</summary>
+    /// <summary>
+    /// Updates the memory accounting for the given connection's buffers. If the total exceeds <see cref="BufferBytesMax"/>, trims all
+    /// buffers and, if necessary, closes the connections that use the most.
+    /// </summary>
     public void CountBuffers(Connection connection, Effects effects)
     {
         if (connection.IsGone)
@@ -175,13 +181,13 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
             ShrinkBuffers(effects);
     }
 
-    /// <summary>Whether watches of closed connections are left.</summary>
+    /// <summary>Whether any closed connections still have watches to be removed.</summary>
     public bool HasUnusedWatches => _closedWithWatches.Count > 0;
 
     /// <summary>Begins a batch, and removes a portion of the watches of closed connections.</summary>
     public void BeginBatch() => _watchesToRemove = WatchesPerBatch - RemoveUnusedWatches(WatchesPerBatch);
 
-    /// <summary>Removes watches of closed connections, up to a number.</summary>
+    /// <summary>Removes at most <paramref name="max"/> watches that belong to closed connections.</summary>
     /// <returns>How many were removed.</returns>
     public int RemoveUnusedWatches(int max)
     {
@@ -212,7 +218,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         }
     }
 
-    /// <summary>Adds to the numbers of unanswered requests and bytes; negative numbers are for answered requests.</summary>
+    /// <summary>Adjusts the counts of unanswered requests and bytes. Pass negative values when requests are answered.</summary>
     public void CountUnanswered(Connection connection, int requests, int bytes)
     {
         connection.Traffic.CountUnanswered(requests, bytes);
@@ -221,8 +227,8 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     }
 
     /// <summary>
-    /// Records whether the client of a connection does not read its replies. The requests of such a client may stay unanswered for any
-    /// time, so they do not count towards <see cref="Unanswered"/>.
+    /// Records whether the given connection's client has stopped reading its replies. Its requests may then stay unanswered indefinitely,
+    /// so they are excluded from <see cref="Unanswered"/>, where they would throttle other clients.
     /// </summary>
     public void SetStalled(Connection connection, bool stalled)
     {
@@ -232,7 +238,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         Unanswered += stalled ? -connection.Traffic.Unanswered : connection.Traffic.Unanswered;
     }
 
-    /// <summary>Keeps an event until a time, or until anything else is sent on its connection.</summary>
+    /// <summary>Holds back a watch event until the given time, or until any other frame is sent on the connection.</summary>
     public void DelayEvent(Connection connection, byte[] frame, Instant until)
     {
         connection.DelayedEvents.Add(frame, until);
@@ -240,7 +246,10 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         DelayedEventBytes += frame.Length + DelayedEventOverhead;
     }
 
-    /// <summary>Appends frames to a connection's output, after its delayed events. Every frame of a session passes here.</summary>
+    /// <summary>
+    /// Appends a frame to the given connection's output. Any delayed watch events are sent first, to preserve ordering, so all of a
+    /// session's output must go through this method.
+    /// </summary>
     public void Reply(Connection connection, Slice frame, Effects effects, CachedBody body = default)
     {
         SendDelayedEvents(connection, effects);
@@ -309,7 +318,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         connection.Traffic.CountBuffers(bytes);
     }
 
-    // Frees a quarter of the limit, so that the connections are not visited again for each request.
+    // Shrinks the buffers to three quarters of the limit. The headroom avoids scanning all connections again on the next request.
     private void ShrinkBuffers(Effects effects)
     {
         var largest = 0L;
@@ -329,12 +338,13 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     }
 
     /// <summary>
-    /// Logs the disconnect with the session's address, because the line from its connect may have been suppressed or rotated away.
+    /// Logs a session's disconnect. The line repeats the client's address, because the line logged on connect may have been suppressed or
+    /// rotated away.
     /// </summary>
     private void LogEnd(Connection connection)
     {
         var hasClosedSession = connection.Statistics.LastOp == OpCode.CloseSession;
-        var ownClose = hasClosedSession ? 1UL : 0;   // a closeSession has a sequence number, too
+        var ownClose = hasClosedSession ? 1UL : 0;   // closeSession takes a sequence number, but does not count as a write here
         var hasWritten = connection.Requests.LastSequence > ownClose;
         if (connection.Row != Sessions.None && (hasWritten || !hasClosedSession))
             trace.SessionDisconnected(connection.Session, connection.Endpoint, hasWritten);
@@ -346,7 +356,9 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         Invariant.Holds(_slots[connection.Slot] == connection && BufferBytes >= connection.Traffic.BufferBytes);
         BufferBytes -= connection.Traffic.BufferBytes;
         connection.MarkGone();
-        TakeDelayedEvents(connection);   // the client has seen no later zxid, so its setWatches gets these events
+        // Dropping the delayed watch events is safe: the client has not seen a later zxid, so its setWatches will trigger them again after
+        // it reconnects.
+        TakeDelayedEvents(connection);
         if (!connection.Traffic.IsStalled)
             Unanswered -= connection.Traffic.Unanswered;
         _handshakes.Clear(connection.Slot);

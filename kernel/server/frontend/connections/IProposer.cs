@@ -8,7 +8,10 @@ internal interface IProposer
     /// <summary>Whether a proposal would be accepted now: there is a leader, and no limit is reached.</summary>
     bool MayPropose { get; }
 
-    /// <summary>Proposes a command. Its entry returns through <see cref="Front.Applied"/>, in log order, unless the member stops.</summary>
+    /// <summary>
+    /// Proposes a command. Once its entry is applied, it is reported through <see cref="Front.Applied"/> in log order, unless the member
+    /// stops first.
+    /// </summary>
     void Propose(in Command command);
 
     /// <summary>
@@ -17,9 +20,12 @@ internal interface IProposer
     /// </summary>
     ulong RequestReadIndex();
 
-    /// <summary>Whether this member is an established leader.</summary>
+    /// <summary>Whether this member is the leader and has applied the no-op entry of its term.</summary>
     bool Leads { get; }
 
-    /// <summary>For a leader, proposes the entry that ends a session's silence. Returns false if the log has no space for it.</summary>
+    /// <summary>
+    /// Leader only: proposes an entry that marks the given session as active again after the log recorded it as silent. Returns false if
+    /// the log is full.
+    /// </summary>
     bool TryEndSilence(SessionId session);
 }

@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The use of <see cref="Limits.ClientBytes"/>, in bytes.</summary>
+/// <summary>How much of the client memory budget, <see cref="Limits.ClientBytes"/>, is in use, in bytes.</summary>
 /// <param name="Used">All memory of clients, with the buffers of the host.</param>
 /// <param name="Lasting">The memory of connections and watches. It moves to the other members if this member fails.</param>
 /// <param name="Limit">The value of <paramref name="Lasting"/> at which clients are rejected. The rest is kept in reserve.</param>
@@ -31,7 +31,8 @@ internal sealed partial class ClientBudget(
     private enum Claim
     {
         /// <summary>
-        /// A returning session that was disconnected for its watches. It must leave headroom, or the next client would evict it again.
+        /// A reconnecting session that was evicted because of its watch memory. It has the lowest limit, so that it is readmitted only with
+        /// enough headroom that the next client does not evict it again.
         /// </summary>
         ClosedSession = 48,
         MoreWatches = 50,
@@ -40,22 +41,25 @@ internal sealed partial class ClientBudget(
         FewWatches = 54,
         /// <summary>Keeps an existing client working: a reconnect with few watches, or a watch that replaces one that has fired.</summary>
         Continuation = 55,
-        /// <summary>Connections that have not asked for a session yet, and the free slots of watches.</summary>
+        /// <summary>
+        /// The highest limit, which also covers connections that have not requested a session yet and unused slots in the watch table.
+        /// </summary>
         Overhead = 56,
     }
 
-    // The sessions that were disconnected for their watches, with the free memory that each needs for readmission.
+    // The sessions that were recently evicted because of their watch memory, each with the free memory that it needs to be readmitted.
     private readonly Dictionary<SessionId, long> _closed = [];
     private readonly Queue<(SessionId Session, Instant Until)> _closedInOrder = new();
-    private long _mostWatchBytes = long.MaxValue;   // of any connection in this batch; saves a search for each refusal
-    private long _answeredBytes;                    // in this batch; the host has not reported them yet
+    // The largest watch memory of any connection, cached for this batch so that not every rejection has to scan all connections.
+    private long _mostWatchBytes = long.MaxValue;
+    private long _answeredBytes;                    // reply bytes produced in this batch, which the host's last report does not include
 
     /// <summary>The buffer sizes that the host last reported.</summary>
     public HostBuffers Host { get; set; }
 
     public ClientMemoryUsage Usage => new(ServerBytes + Host.Total, connections.LastingBytes, LimitFor(Claim.MoreWatches));
 
-    /// <summary>The bytes that the server leaves for the buffers of the host.</summary>
+    /// <summary>The part of the client memory budget that remains for the host's network buffers, in bytes.</summary>
     public long HostRoom => limits.ClientBytes - ServerBytes;
 
     /// <summary>The unused part of the budget, in bytes.</summary>
@@ -79,7 +83,7 @@ internal sealed partial class ClientBudget(
     private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.DelayedEventBytes + cache.RetainedBytes
         + HostBuffers.RequestWeight * connections.BufferBytes;
 
-    /// <summary>Begins a batch, and releases a portion of the free slots.</summary>
+    /// <summary>Begins a batch. If the watch table has many unused slots, releases some of them.</summary>
     public void BeginBatch()
     {
         _mostWatchBytes = long.MaxValue;
@@ -134,7 +138,7 @@ internal sealed partial class ClientBudget(
         if (TryMakeRoomForWatch(connection, path, claim, effects))
             return true;
         var added = Math.Min(bytes, connection.Watches.AddedBytes + WatchTable.BytesFor(path.Length));
-        RememberClosed(connection.Session, needed: added + added / 4);   // allows for the rounding of path blocks
+        RememberClosed(connection.Session, needed: added + added / 4);   // add 25%, because path allocations are rounded up
         connections.Refuse(connection, $"there is not enough client memory for its watches ({Key})", effects);
         return false;
     }
@@ -157,7 +161,7 @@ internal sealed partial class ClientBudget(
             if (connections.RemoveUnusedWatches(WatchesAtOnce) > 0)
                 continue;
             if (_closed.ContainsKey(asking.Session))
-                return false;   // otherwise sessions would evict each other forever
+                return false;   // an evicted session may not evict others, or sessions would evict each other forever
             if (FindLargestWatcher(above: DisplacesAbove(asking, bytes)) is not { } largest)
                 return false;
             RememberClosed(largest.Session, needed: 0);
@@ -168,11 +172,13 @@ internal sealed partial class ClientBudget(
         return true;
     }
 
-    /// <summary>Returns the watch memory above which another connection may be evicted in favor of the asking one.</summary>
+    /// <summary>
+    /// Returns how many bytes of watches another connection must exceed to be evicted in favor of <paramref name="asking"/>.
+    /// </summary>
     private long DisplacesAbove(Connection asking, long bytes)
     {
-        // A client gets its session before it logs in, so it may be an attacker. It may evict a client that is leaking watches, but not one
-        // with an ordinary cache.
+        // Sessions are created before authentication, so this client may be an attacker. Use a high threshold, so that it can evict a
+        // client that is leaking watches, but not one that just watches an ordinary cache.
         if (!authentication.HasLoggedIn(asking))
             return limits.ClientBytes / 64;
         var wanted = watches.BytesOf(asking.Slot) + bytes;

@@ -1,10 +1,10 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The connections that wait to propose, in arrival order. Each can make one proposal before the next follows.</summary>
+/// <summary>A fair queue of the connections that are waiting to propose. Each makes one proposal per turn, in arrival order.</summary>
 /// <remarks>
-/// While a connection waits, every other connection with a proposal joins the queue behind it. So free space goes to the connection that
-/// has waited longest, not to the one whose request was just answered. While the <see cref="WriteWindow"/> is full, bulk writers keep their
-/// places, and all others pass them.
+/// While any connection is waiting, all others must queue behind it. Free log space therefore goes to the connection that has waited
+/// longest, not to the one whose request was just answered. While the <see cref="WriteWindow"/> is full, bulk writers (connections with
+/// many outstanding requests) keep their places, and other connections overtake them.
 /// </remarks>
 internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Throttle throttle, WriteWindow window)
 {
@@ -14,10 +14,12 @@ internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Th
     /// <summary>Whether a connection can take the next turn. Bulk writers cannot while the write window is full.</summary>
     public bool HasNext => _light.Count > 0 || HasAdmittedBulk;
 
-    /// <summary>Whether a connection may propose immediately: none waits, and consensus accepts proposals.</summary>
+    /// <summary>
+    /// Whether a connection may propose without queueing: no other connection is ready to take a turn, and Raft accepts proposals.
+    /// </summary>
     public bool MayProposeAtOnce => !HasNext && proposer.MayPropose;
 
-    /// <summary>Whether bulk writers wait.</summary>
+    /// <summary>Whether any bulk writer (a connection with many outstanding requests) is waiting to propose.</summary>
     public bool HasBulk => _bulk.Count > 0;
 
     private bool HasAdmittedBulk => HasBulk && window.HasRoom;
@@ -32,7 +34,7 @@ internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Th
             return;
         var queue = window.IsLight(connection) ? _light : _bulk;
         while (queue.Count > 0 && (queue[0].Connection.IsGone || !queue[0].Connection.ProposalWait.IsWaiting))
-            queue.Dequeue();   // without a leader, nothing else removes connections that have stopped waiting
+            queue.Dequeue();   // Drop stale entries here, because nothing drains the queue while there is no leader.
         connection.ProposalWait.Begin();
         queue.Enqueue((connection, ++_arrivals));
         ThrottleIfNecessary(connection, effects);
@@ -63,14 +65,14 @@ internal sealed partial class ConnectionsWaitingToPropose(IProposer proposer, Th
         return false;
     }
 
-    /// <summary>Releases a connection that has nothing to propose any more.</summary>
+    /// <summary>Ends the given connection's wait and resumes reading from it, because it no longer has anything to propose.</summary>
     public void Leave(Connection connection, Effects effects)
     {
         connection.ProposalWait.End();
         throttle.RemoveReason(connection, ThrottleReasons.CannotPropose, effects);
     }
 
-    /// <summary>Resumes reading from a connection that has made its proposals, unless it waits again.</summary>
+    /// <summary>Resumes reading from a connection after its turn to propose, unless it has queued again for another proposal.</summary>
     public void Served(Connection connection, Effects effects)
     {
         if (!connection.ProposalWait.IsWaiting)

@@ -2,24 +2,25 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>Flow control for reads: a window per connection that grows while replies are small.</summary>
 /// <remarks>
-/// A request of a few bytes can have a reply of a megabyte, thousands of such reads can wait behind a write, and a client need not read its
-/// replies. So a read is served only after it is admitted. The window doubles while replies are small, and shrinks to one read after large
-/// replies. No read is admitted while the connection has exhausted its read quota for the batch, or while its client does not read.
+/// Reads can exhaust memory: a tiny request can have a one-megabyte reply, thousands of them can queue behind a write, and the client may
+/// never read the replies. Each connection therefore has a window that limits how many reads are admitted at a time. The window doubles
+/// while replies are small, and shrinks to one read after large replies. No read is admitted while the connection has used up its read
+/// quota for the batch, or its client has stopped reading.
 /// <para>
-/// An admitted read is always answered if a write behind it has been proposed, since the entries of all clients wait for a read that
-/// precedes a committed entry (docs/design.md#reads-before-later-writes).
+/// An admitted read is always answered once a later write of its connection has been proposed. That write cannot be applied before the read
+/// is answered, so delaying the read would block all clients' entries (docs/design.md#reads-before-later-writes).
 /// </para>
 /// </remarks>
 internal sealed partial class ReadWindow(Limits limits)
 {
-    /// <summary>The amount of work, in bytes touched, that is charged like one reply byte.</summary>
+    /// <summary>Converts processing work into read quota: touching this many bytes costs as much as sending one reply byte.</summary>
     public const int WorkPerByte = 8;
 
     private readonly Ring<Connection> _exhausted = new(int.MaxValue);
     private ulong _batch;
     private long _syncBytes;
 
-    /// <summary>Whether connections wait for the next batch.</summary>
+    /// <summary>Whether any connection has used up its read quota and is waiting for the next batch.</summary>
     public bool AnyWaits => _exhausted.Count > 0;
 
     /// <summary>Whether the next read of a connection may be admitted.</summary>
@@ -46,8 +47,8 @@ internal sealed partial class ReadWindow(Limits limits)
     }
 
     /// <summary>
-    /// Counts a confirmed sync that is to be answered immediately. Returns false if such syncs would exceed one connection's read quota in
-    /// this batch: a single step can release all waiting syncs, and each reply repeats a path of any length.
+    /// Charges a sync reply to this batch's quota for syncs. Returns false if it does not fit, in which case the sync must be queued like a
+    /// read. The quota is needed because one confirmation can release all waiting syncs, and each reply echoes a path of arbitrary length.
     /// </summary>
     public bool TryChargeSync(int bytes)
     {

@@ -1,9 +1,9 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The connections whose next read waits, in arrival order, until there is memory for its large reply.</summary>
+/// <summary>Queues connections, in arrival order, whose next read must wait until there is enough memory for its large reply.</summary>
 /// <remarks>
-/// A new read bypasses a queue only if it leaves enough memory for the queue's first read. Replies that are longer than any request have
-/// their own queue: such a reply can need most of the budget, and would block large getData requests while it waits.
+/// A new read may skip the queue only if it leaves enough memory for the read at the head. Replies that exceed the maximum request size
+/// have a separate queue: one of them can need most of the budget, and would block ordinary large getData requests while it waits.
 /// </remarks>
 internal sealed partial class ReadsWaitingForMemory(Limits limits, ClientBudget budget, Connections connections)
 {
@@ -20,18 +20,21 @@ internal sealed partial class ReadsWaitingForMemory(Limits limits, ClientBudget 
     public bool IsEmpty => _usual.Count == 0 && _long.Count == 0;
 
     /// <summary>
-    /// Whether the waiting reads need another batch. If the sockets accepted all replies, their memory is free again, but the host has no
-    /// change to report.
+    /// Whether another batch must run to retry the waiting reads. If the sockets accept this batch's replies immediately, their memory is
+    /// freed without any change in the host's buffers, so no report from the host would trigger a retry.
     /// </summary>
     public bool NeedsBatch => !IsEmpty && (_resumedBytes > 0 || budget.UnreadBytes != _unreadAtBegin);
 
     /// <summary>
-    /// Whether enough reply data is buffered that waiting for it to drain would free memory. If not, reply sizes need not be estimated in
-    /// advance.
+    /// Whether the host has buffered enough replies that waiting for clients to read them would free significant memory. If not, reads
+    /// never wait, and their reply sizes need not be estimated.
     /// </summary>
     public bool IsWaitingUseful => budget.Host.Replies > Math.Min(limits.ClientBytes / 64, 4 << 20);
 
-    /// <summary>Postpones the next read of a connection, whose reply has this size. Returns false if the read need not wait.</summary>
+    /// <summary>
+    /// Postpones the given connection's next read if its reply of <paramref name="bytes"/> bytes must wait for memory. Returns false if the
+    /// read can be answered now.
+    /// </summary>
     public bool TryPostpone(Connection connection, long bytes)
     {
         if (bytes <= SmallBytes)
@@ -74,7 +77,10 @@ internal sealed partial class ReadsWaitingForMemory(Limits limits, ClientBudget 
         return true;
     }
 
-    /// <summary>A sixteenth of the budget stays free for traffic that cannot wait: pongs, events, small replies and requests.</summary>
+    /// <summary>
+    /// Returns whether a reply of the given size fits while leaving a sixteenth of the budget free for traffic that cannot wait: pongs,
+    /// watch events, small replies and requests.
+    /// </summary>
     private bool HasRoomFor(long bytes) => bytes <= budget.Free - limits.ClientBytes / 16;
 
     private static void RemoveClosed(Ring<(Connection Connection, long Bytes)> queue)

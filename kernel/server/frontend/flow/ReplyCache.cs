@@ -9,8 +9,8 @@ namespace Quorate.Kernel.Frontend;
 internal sealed class ReplyCache(Tree tree, Limits limits)
 {
     /// <summary>
-    /// Data must be this many times larger than a child list to be worth caching, because copying it is much faster than walking the
-    /// children.
+    /// The size threshold for caching znode data, as a multiple of the threshold for child lists. It is higher because copying data is much
+    /// cheaper than walking a znode's children.
     /// </summary>
     private const int DataFactor = 16;
 
@@ -25,7 +25,10 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     /// <summary>The memory of the cache, in bytes.</summary>
     public long RetainedBytes => _arena.Capacity + (long)_bodies.Capacity * WorkMeter.ItemBytes;
 
-    /// <summary>Returns the cached list of children. A short list is written to <paramref name="reply"/> instead.</summary>
+    /// <summary>
+    /// Returns the given znode's encoded child list from the cache, adding it if necessary. A list too short to cache is written directly
+    /// to <paramref name="reply"/>, and the result is empty.
+    /// </summary>
     public CachedBody Children(int slot, JuteWriter reply, WorkMeter work)
     {
         var length = (int)tree.ListBytesOf(slot);
@@ -42,8 +45,13 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
         return End(body);
     }
 
-    /// <summary>Returns the cached data. Short data is written to <paramref name="reply"/> instead.</summary>
-    /// <remarks>The data of system znodes is never cached: the server changes it without a new mzxid.</remarks>
+    /// <summary>
+    /// Returns the given znode's encoded data from the cache, adding it if necessary. Data too short to cache is written directly to
+    /// <paramref name="reply"/>, and the result is empty.
+    /// </summary>
+    /// <remarks>
+    /// System znodes are never cached, because the server changes their data without updating the mzxid that invalidates the cache.
+    /// </remarks>
     public CachedBody Data(int slot, JuteWriter reply)
     {
         var data = tree.DataOf(slot, out var isNull);
@@ -56,8 +64,10 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
         return End(body);
     }
 
-    /// <summary>Empties the cache if it is over its limit. Call this only while no effect refers to it.</summary>
-    /// <param name="free">The unused part of the client budget. The cache releases its array if the array is larger.</param>
+    /// <summary>Empties the cache if it is over its limit. Call this only when no pending effect refers to a cached body.</summary>
+    /// <param name="free">
+    /// The unused part of the client memory budget. The cache also frees its buffer if the buffer is larger than this.
+    /// </param>
     public void Trim(long free)
     {
         if (_arena.Capacity > Math.Clamp(free, BytesMin, 2 * BytesMax))
@@ -73,7 +83,10 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
 
     private static Arena NewArena(Limits limits) => new(initial: 0, kept: 2 * Math.Min(limits.ListBytes, BytesMax));
 
-    /// <summary>Reserves the whole body up front, because growth by doubling could need three times the size of a long list.</summary>
+    /// <summary>
+    /// Reserves cache space for a whole reply body up front. Letting the buffer double repeatedly while a long child list is written could
+    /// need three times the list's size.
+    /// </summary>
     private Slice Begin(int length)
     {
         var start = _arena.Reserve(CachedBody.HeadBytes + length + CachedBody.TailBytes).Offset + CachedBody.HeadBytes;
@@ -81,10 +94,13 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
         return new(start, length);
     }
 
-    /// <summary>Finds a version, or returns false and the place at the end of the arena to which the caller must write it.</summary>
+    /// <summary>
+    /// Looks up the cached body for the given key and version. On a miss, returns false and sets <paramref name="body"/> to newly reserved
+    /// space, which the caller must fill.
+    /// </summary>
     /// <remarks>
-    /// The length is compared too, because a delete does not change a pzxid that is already higher than its own zxid, which can happen
-    /// after an import.
+    /// The length is compared too, because a child list can change without a new pzxid: after an import, a parent's pzxid may already be
+    /// higher than the zxid of a delete, which then leaves it unchanged.
     /// </remarks>
     private bool FindOrBegin(int key, Zxid version, int length, out CachedBody body)
     {

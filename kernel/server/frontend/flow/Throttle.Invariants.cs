@@ -21,7 +21,10 @@ internal sealed partial class Throttle
                 CheckReasons(connection);
     }
 
-    /// <summary>Checks that a connection is throttled at its limits, and only as long as a reason lasts.</summary>
+    /// <summary>
+    /// Checks that the given connection is throttled if it has reached its request limits, and that each recorded reason for throttling
+    /// still applies.
+    /// </summary>
     private void CheckReasons(Connection connection)
     {
         var throttle = connection.Throttle;

@@ -5,9 +5,9 @@ namespace Quorate.Kernel.Frontend;
 /// It resumes at half of the limit. Nothing is dropped: frames that the host has already read are still handled.
 /// </summary>
 /// <remarks>
-/// Pings of a connection that is not being read stay in its stream, so the server touches the session itself
-/// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. The session of a dead client must still expire,
-/// so the touches end after the longest session timeout, or sooner if the client reads none of its replies.
+/// The server cannot see the pings of a connection that it is not reading, so it keeps the session alive on the client's behalf
+/// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. A dead client's session must still expire, so
+/// these keep-alives stop after the maximum session timeout, or sooner if the client reads none of its replies.
 /// </remarks>
 internal sealed partial class Throttle(Settings settings, Limits limits, Connections connections, Touches touches)
 {
@@ -18,7 +18,7 @@ internal sealed partial class Throttle(Settings settings, Limits limits, Connect
     private int _throttledForTotal;
     private Instant _touchAt = Instant.Never;
 
-    /// <summary>The next time to touch the sessions of throttled connections.</summary>
+    /// <summary>The next time at which the sessions of throttled connections must be renewed.</summary>
     public Instant NextDeadline => _touchAt;
 
     /// <summary>Counts a received request, and stops reading if a limit is reached.</summary>
@@ -31,7 +31,10 @@ internal sealed partial class Throttle(Settings settings, Limits limits, Connect
             AddReason(connection, ThrottleReasons.TotalUnanswered, effects);
     }
 
-    /// <summary>Counts an answered request, and resumes reading from its connection at half of the connection's limit.</summary>
+    /// <summary>
+    /// Counts an answered request. Resumes reading from the connection once its unanswered requests and bytes have dropped to half of their
+    /// limits.
+    /// </summary>
     public void Answered(Connection connection, int bytes, Effects effects)
     {
         connections.CountUnanswered(connection, -1, -bytes);
@@ -41,7 +44,7 @@ internal sealed partial class Throttle(Settings settings, Limits limits, Connect
             RemoveReason(connection, ThrottleReasons.OwnUnanswered, effects);
     }
 
-    /// <summary>Records that a client does not read its replies.</summary>
+    /// <summary>Records that a client has stopped reading its replies.</summary>
     public void Stalled(Connection connection)
     {
         connections.SetStalled(connection, true);
@@ -49,12 +52,15 @@ internal sealed partial class Throttle(Settings settings, Limits limits, Connect
         connection.Throttle.RecordProgress(connections.Now.Instant);
     }
 
-    /// <summary>Records that a stalled client has read a part of its replies. So it is slow, but not frozen.</summary>
+    /// <summary>
+    /// Records that a stalled client has read some of its replies. It is slow rather than frozen, so its session continues to be kept
+    /// alive.
+    /// </summary>
     public void Progressed(Connection connection) => connection.Throttle.RecordProgress(connections.Now.Instant);
 
     /// <summary>
-    /// Counts a frame of a stalled client. Pings and writes are answered although the client does not read, so only throttling limits
-    /// their replies.
+    /// Counts a frame from a client that has stopped reading its replies, and throttles the connection at its limit. Pings and writes are
+    /// still answered for such a client, so their replies would otherwise pile up without bound.
     /// </summary>
     public void CountUnread(Connection connection, int bytes, Effects effects)
     {
@@ -65,7 +71,10 @@ internal sealed partial class Throttle(Settings settings, Limits limits, Connect
             AddReason(connection, ThrottleReasons.UnreadReplies, effects);
     }
 
-    /// <summary>Records that a client has read replies. So the client is alive, even if it stays throttled for another reason.</summary>
+    /// <summary>
+    /// Records that a stalled client has read all its buffered replies. This proves that it is alive, so the time limit on keeping its
+    /// session alive restarts, even if it stays throttled for another reason.
+    /// </summary>
     public void Drained(Connection connection, Effects effects)
     {
         connections.SetStalled(connection, false);
@@ -73,7 +82,9 @@ internal sealed partial class Throttle(Settings settings, Limits limits, Connect
         RemoveReason(connection, ThrottleReasons.UnreadReplies, effects);
     }
 
-    /// <summary>Resumes reading from connections that were throttled for the total limit, once the total is at half of it.</summary>
+    /// <summary>
+    /// Lifts the throttling caused by the server-wide limit on unanswered requests, once their number has dropped to half of that limit.
+    /// </summary>
     public void Relax(Effects effects)
     {
         if (_throttledForTotal > 0 && connections.Unanswered <= limits.RequestsOutstanding / 2)
@@ -103,7 +114,7 @@ internal sealed partial class Throttle(Settings settings, Limits limits, Connect
             effects.Throttle(connection.Id, isThrottled: false);
     }
 
-    /// <summary>Touches the sessions of throttled connections.</summary>
+    /// <summary>Keeps the sessions of throttled connections alive, since their pings are not being read.</summary>
     public void Tick()
     {
         var now = connections.Now;

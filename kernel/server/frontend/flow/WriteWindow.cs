@@ -1,11 +1,12 @@
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The limit on the writes of bulk writers that this member has proposed and not applied. It follows the measured rate, so that they add
-/// about 100 ms to the latency of the log (docs/design/flow.md#the-write-window).
+/// Limits the writes that this member has in flight (proposed but not applied) for bulk writers, that is, connections with many outstanding
+/// requests. The limit adapts to the measured throughput, so that bulk writes add about 100 ms of queueing delay
+/// (docs/design/flow.md#the-write-window).
 /// </summary>
-/// <remarks>All sizes are costs: the bytes of requests, and <see cref="EntryCost"/> for each.</remarks>
-/// <param name="floor">The smallest size.</param>
+/// <remarks>All sizes are measured as cost: a request's length in bytes plus <see cref="EntryCost"/>.</remarks>
+/// <param name="floor">The minimum window size.</param>
 /// <param name="members">The number of members that share the log.</param>
 internal sealed partial class WriteWindow(long floor, int members)
 {
@@ -32,13 +33,19 @@ internal sealed partial class WriteWindow(long floor, int members)
     private readonly long _floor = floor;
     private long _size = InitialFloors * floor;
     private long _inFlight, _applied;
-    private long _lateLoad;   // the largest load since a proposal last met the latency target
-    private TimeSpan _baseLatency = TimeSpan.MaxValue;   // without a queue: the round trips, and a flush
+    // The highest cost of entries applied while a proposal was in flight, since a proposal last met the latency target.
+    private long _lateLoad;
+    private TimeSpan _baseLatency = TimeSpan.MaxValue;   // a write's latency without queueing: round trips plus one flush
 
-    /// <summary>Whether a bulk writer may propose a write, of any size.</summary>
+    /// <summary>
+    /// Whether the window has any space left. If so, a bulk writer may propose one more write, even one that overshoots the window.
+    /// </summary>
     public bool HasRoom => _inFlight < _size;
 
-    /// <summary>The latency to aim for. Even without a queue, a write may wait for the group commit before its own.</summary>
+    /// <summary>
+    /// The target write latency. It includes the base latency twice, because even without queueing a write may have to wait for the
+    /// previous group commit.
+    /// </summary>
     private TimeSpan Target => _baseLatency + _baseLatency + QueueDelay;
 
     /// <summary>Returns whether a connection has so few requests outstanding that its proposals bypass the window.</summary>
@@ -46,7 +53,10 @@ internal sealed partial class WriteWindow(long floor, int members)
         connection.State == ConnectionState.Connecting
         || (long)connection.Requests.Count * EntryCost + connection.Traffic.UnansweredBytes <= _floor / LightPerFloor;
 
-    /// <summary>Records the handshake or the newest write of a connection, with the length of its body in bytes.</summary>
+    /// <summary>
+    /// Starts tracking the handshake or write that was just proposed for the given connection. <paramref name="length"/> is its body size
+    /// in bytes.
+    /// </summary>
     public void Proposed(Connection connection, int length, Instant now)
     {
         var cost = IsLight(connection) ? 0 : length + EntryCost;
@@ -54,7 +64,9 @@ internal sealed partial class WriteWindow(long floor, int members)
         _proposals.Enqueue(new(connection, connection.Requests.LastSequence, cost, now, _inFlight, _applied));
     }
 
-    /// <summary>Counts an applied entry of any member, with the length of its body in bytes.</summary>
+    /// <summary>
+    /// Adds an applied entry to the measured throughput, whichever member proposed it. <paramref name="length"/> is its body size in bytes.
+    /// </summary>
     public void Applied(int length) => _applied += length + EntryCost;
 
     /// <summary>Frees the window space of the proposals that are applied or whose connections are gone, and adjusts the size.</summary>
@@ -70,11 +82,15 @@ internal sealed partial class WriteWindow(long floor, int members)
         Invariant.Holds(_proposals.Count > 0 || _inFlight == 0);
     }
 
-    /// <summary>Adjusts the size to a latency, and to the load: the cost of all entries that were applied in that time.</summary>
+    /// <summary>
+    /// Resizes the window based on an applied proposal's latency. <paramref name="load"/> is the cost of all entries that were applied
+    /// while the proposal was in flight.
+    /// </summary>
     private void Measure(in Proposal proposal, TimeSpan latency, long load)
     {
         UpdateBaseLatency(latency, load);
-        // A member that has less than its share of the load may take more. The others then see a longer latency, and yield.
+        // Size the window from at least this member's fair share of the cluster's load, so that a member below its share can grow. The
+        // other members then see higher latency and shrink their windows.
         var carried = Math.Max(proposal.InFlight, load / members);
         if (latency <= Target)
         {
@@ -101,8 +117,8 @@ internal sealed partial class WriteWindow(long floor, int members)
     }
 
     /// <summary>
-    /// Returns the window's growth factor. Without queueing it is at least 2; otherwise the window would take many flushes to open on a
-    /// slow disk.
+    /// Returns the factor by which the window may grow. If the latency shows no queueing, the factor is at least 2, so that the window
+    /// opens within a few flushes even on a slow disk.
     /// </summary>
     private double Gain(TimeSpan latency)
     {

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Frontend;
 
 internal sealed partial class Handshake
 {
-    /// <summary>Checks that each handshake is either proposed or queued for its proposal.</summary>
+    /// <summary>Checks that every pending handshake has either been proposed or is waiting in the proposal queue.</summary>
     public void CheckInvariants()
     {
         var proposed = 0;

@@ -2,18 +2,20 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The kinds of multiRead records.</summary>
+/// <summary>Classifies a multiRead request by the operations that it contains.</summary>
 internal enum MultiReadKind : byte
 {
     /// <summary>The record cannot be decoded, or it mixes reads and writes.</summary>
     Malformed,
     /// <summary>Only reads, or no operations: the request is answered.</summary>
     Reads,
-    /// <summary>Only writes: the request is refused with a special reply.</summary>
+    /// <summary>
+    /// The request contains only writes. It is rejected with a MarshallingError reply whose body is the multi terminator.
+    /// </summary>
     Writes,
 }
 
-/// <summary>The check of a multiRead's whole record, before any of its operations is answered (docs/protocol.md#multiread).</summary>
+/// <summary>Validates a whole multiRead request before any of its operations is executed (docs/protocol.md#multiread).</summary>
 internal static class MultiReads
 {
     public static MultiReadKind Classify(ReadOnlySpan<byte> record)

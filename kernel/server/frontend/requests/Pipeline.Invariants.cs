@@ -22,7 +22,10 @@ internal sealed partial class Pipeline
         _records.CheckInvariants(neededBytes: 0);
     }
 
-    /// <summary>Checks that a connection with nothing in flight has a reason to hold back its oldest request.</summary>
+    /// <summary>
+    /// Checks that the given connection is not stuck: if none of its requests is in progress, the oldest one must be waiting for a pong, a
+    /// confirmation or flow control.
+    /// </summary>
     private void CheckOldestRequest(Connection connection)
     {
         ref readonly var requests = ref connection.Requests;

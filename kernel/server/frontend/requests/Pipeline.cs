@@ -2,7 +2,9 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The order of requests on a connection. Each request enters the connection's queue, and replies leave in that order.</summary>
+/// <summary>
+/// Processes each connection's requests in order. Requests enter the connection's queue, and replies are sent in the same order.
+/// </summary>
 /// <remarks>
 /// A write is proposed immediately and answered when it is applied. A read is ready when it is admitted (<see cref="ReadWindow"/>) and
 /// every earlier request is answered or is itself a ready read. Requests behind a read that is not admitted are not proposed.
@@ -26,7 +28,8 @@ internal sealed partial class Pipeline(
     WatchRequests watchRequests, WriteWindow writeWindow, ClientBudget budget)
 {
     /// <summary>
-    /// The size limit of <see cref="_records"/>. Further records go into their connection's own buffer, which is limited too.
+    /// The size limit of <see cref="_records"/>, the shared buffer of read request bodies. When it is full, a body goes into its
+    /// connection's own buffer, which is also limited.
     /// </summary>
     private const int RecordBytesMax = 1 << 20;
 
@@ -34,8 +37,9 @@ internal sealed partial class Pipeline(
 
     private readonly ReadWindow _readWindow = new(context.Limits);
     private readonly ReadsWaitingForMemory _waitingReads = new(context.Limits, budget, connections);
-    private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
-    private readonly ByteQueue _records = new(4 << 20);             // records of the reads that were ready on arrival, in the same order
+    private readonly Ring<Connection> _ready = new(int.MaxValue);   // one entry per read that is ready to be answered
+    // The request bodies of the reads that were ready on arrival, shared by all connections and in the order of _ready.
+    private readonly ByteQueue _records = new(4 << 20);
 
     /// <summary>An applied reconfig whose reply waits for the membership change to complete.</summary>
     private (Connection Connection, ulong Sequence, byte[] Reply)? _reconfigured;
@@ -46,13 +50,13 @@ internal sealed partial class Pipeline(
     /// <summary>Whether reads wait for the next batch.</summary>
     public bool AnyReadWaits => _readWindow.AnyWaits || _waitingReads.NeedsBatch;
 
-    /// <summary>Whether reads wait until clients have read other replies.</summary>
+    /// <summary>Whether any reads are waiting for memory, which is freed as clients consume their buffered replies.</summary>
     public bool ReadsAwaitMemory => !_waitingReads.IsEmpty;
 
     /// <summary>The work of the answered reads, in bytes touched.</summary>
     public long ReadWork => reads.Work;
 
-    /// <summary>Forgets the reads that are ready or wait, because all connections are closed.</summary>
+    /// <summary>Discards the ready and waiting reads, after all connections have been closed.</summary>
     public void ClearReads()
     {
         _ready.Clear();
@@ -91,7 +95,7 @@ internal sealed partial class Pipeline(
             waiting.ThrottleIfNecessary(connection, effects);
     }
 
-    /// <summary>Handles a ping of a connection whose session is established. Its pong waits for no other reply.</summary>
+    /// <summary>Handles a ping on an established session. Its reply does not queue behind the replies to earlier requests.</summary>
     public void HandlePing(Connection connection, int bytes, Effects effects)
     {
         throttle.RequestReceived(connection, bytes, effects);
@@ -100,7 +104,10 @@ internal sealed partial class Pipeline(
         touches.RegisterPong(connection, bytes, connections.Now.Instant);
     }
 
-    /// <summary>Whether an entry may be applied now: no earlier read of its session is unanswered.</summary>
+    /// <summary>
+    /// Returns whether the given command may be applied now. It must wait while its session has earlier reads ready but unanswered, which
+    /// would otherwise see the later write.
+    /// </summary>
     public bool MayApply(in Command command) => connections.FindBySession(command.Session) is not { Requests.Ready: > 0 };
 
     /// <summary>Replies to a write or close that was applied, and continues with the requests behind it.</summary>
@@ -113,7 +120,8 @@ internal sealed partial class Pipeline(
         Invariant.Holds(request.Kind == RequestKind.Write && request.Number == command.Sequence);
         if (outcome.Error is ErrorCode.SessionMoved or ErrorCode.SessionExpired)
         {
-            connections.Close(connection, effects);   // no reply for these errors; the client learns it when it connects again
+            // Close without a reply. The client learns the state of its session when it reconnects.
+            connections.Close(connection, effects);
             return;
         }
         if (command.Op == OpCode.Reconfig && outcome.Error == ErrorCode.Ok)
@@ -129,9 +137,9 @@ internal sealed partial class Pipeline(
     }
 
     /// <summary>
-    /// Sends the reply to a reconfig when the change of membership is complete (docs/design/membership.md#reconfigurations). The header has
-    /// the current zxid, because events and pongs on this connection may have shown zxids greater than that of the reconfig. The version
-    /// and the Stat in the reply are those of the reconfig.
+    /// Sends the reply to a reconfig once the membership change is complete (docs/design/membership.md#reconfigurations). The header
+    /// carries the current zxid instead of the reconfig's, because watch events and pongs may already have shown the client a higher one.
+    /// The version and Stat in the body are still the reconfig's.
     /// </summary>
     public void MembershipChanged(Effects effects)
     {
@@ -147,7 +155,7 @@ internal sealed partial class Pipeline(
         Advance(connection, effects);
     }
 
-    /// <summary>Sends the pongs and answers the syncs whose rounds are confirmed.</summary>
+    /// <summary>Answers the pings and syncs whose ReadIndex rounds have been confirmed.</summary>
     public void AnswerConfirmed(Effects effects)
     {
         while (touches.TryTake(out var waiter))
@@ -159,8 +167,11 @@ internal sealed partial class Pipeline(
                 Advance(waiter.Connection, effects);
     }
 
-    /// <summary>Answers the reads that are ready now, in order, until their replies or their work reach a limit.</summary>
-    /// <returns>The bytes of the replies, and the work.</returns>
+    /// <summary>
+    /// Answers the ready reads in order, until the replies reach <paramref name="bytesMax"/> or the work reaches
+    /// <paramref name="workMax"/>.
+    /// </summary>
+    /// <returns>The total size of the replies, and the work done in bytes touched.</returns>
     public (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects)
     {
         var bytes = 0;
@@ -183,7 +194,7 @@ internal sealed partial class Pipeline(
                 Finish(connection, request, effects);
         }
         if (_ready.Count == 0)
-            _records.DropTo(_records.Append([]));   // only records of closed connections are left
+            _records.DropTo(_records.Append([]));   // empty the buffer: any bodies left belong to closed connections
         return (bytes, work);
     }
 
@@ -199,7 +210,7 @@ internal sealed partial class Pipeline(
                 Advance(connection, effects);
     }
 
-    /// <summary>Continues with the requests of a client that reads its replies again.</summary>
+    /// <summary>Resumes processing a connection's requests after its client has caught up on reading replies.</summary>
     public void Resume(Connection connection, Effects effects) => Advance(connection, effects);
 
     /// <summary>Proposes the writes and admits the reads of a connection, as far as the limits allow.</summary>
@@ -232,7 +243,9 @@ internal sealed partial class Pipeline(
         }
     }
 
-    /// <summary>Proposes the remaining writes of a closed connection. They need not wait for reads any more.</summary>
+    /// <summary>
+    /// Proposes the remaining writes of a closed connection. They no longer wait for earlier reads, which will never be answered.
+    /// </summary>
     public void ProposeRest(Connection connection)
     {
         ref var requests = ref connection.Requests;
@@ -259,7 +272,7 @@ internal sealed partial class Pipeline(
     private void TakeRead(Connection connection, ref Request request, int earlier, ReadOnlySpan<byte> record)
     {
         if (connection.IsReadOnly)
-            request.Number = 0;   // no leader could confirm it
+            request.Number = 0;   // skip ReadIndex confirmation, since there is no leader in read-only mode
         else if (Operations.IsUnknown(request.Op))
             connection.BeginClosing();
         else if (context.Settings.LinearizableReads)
@@ -278,7 +291,10 @@ internal sealed partial class Pipeline(
         _ready.Enqueue(connection);
     }
 
-    /// <summary>Puts a connection's admitted reads back to waiting if the first one lacks memory and no write depends on them.</summary>
+    /// <summary>
+    /// Postpones the given connection's admitted reads if there is not enough memory for the first reply, and returns whether it did. Reads
+    /// are never postponed if a later write is already proposed or queued for proposal, because they would block that write.
+    /// </summary>
     private bool TryPostpone(Connection connection, ref long work, Effects effects)
     {
         if (connection.Requests.Proposed > connection.Requests.Ready || connection.ProposalWait.IsWaiting)
@@ -296,8 +312,8 @@ internal sealed partial class Pipeline(
     }
 
     /// <summary>
-    /// Moves a connection's records from the shared buffer to its own, in order. The shared buffer would discard them as later reads are
-    /// answered.
+    /// Moves the given connection's request bodies from the shared buffer to its own, in order. The shared buffer is a FIFO, and would
+    /// discard them as other connections' later reads are answered.
     /// </summary>
     private void TakeRecordsOutOfBatch(Connection connection)
     {
@@ -344,7 +360,9 @@ internal sealed partial class Pipeline(
     {
         Invariant.Holds(request.Kind == RequestKind.Write && !connection.IsReadOnly);
         request.Number = connection.Requests.TakeSequence();
-        if (request.Op != OpCode.Reconfig)   // a reconfig waits at the leader while later writes pass it
+        // The write window expects proposals to be applied in order, so exclude a reconfig: the leader may delay it while other writes
+        // overtake it.
+        if (request.Op != OpCode.Reconfig)
             writeWindow.Proposed(connection, record.Length, connections.Now.Instant);
         context.Audit.Proposed(connection);
         context.Proposer.Propose(new()
@@ -362,8 +380,8 @@ internal sealed partial class Pipeline(
     }
 
     /// <summary>
-    /// Whether a linearizable read may be answered, because its confirmation round has completed. Writes behind it wait with it, as behind
-    /// a sync.
+    /// Returns false if the given request is a linearizable read whose ReadIndex round is not confirmed yet. Later writes on the connection
+    /// wait for such a read, as they do for a sync.
     /// </summary>
     private bool IsConfirmed(in Request request) => request.Kind != RequestKind.Read || touches.IsConfirmed(request.Number);
 
@@ -388,7 +406,9 @@ internal sealed partial class Pipeline(
             if (_readWindow.TryChargeSync(first.Length))
                 AnswerSync(connection, first, effects);
             else
-                first.Kind = RequestKind.Read;   // a confirmed read, whose answer is its path
+                // The batch's quota for sync replies is used up, so answer this confirmed sync as an ordinary read, under read flow
+                // control.
+                first.Kind = RequestKind.Read;
         }
     }
 
@@ -424,7 +444,8 @@ internal sealed partial class Pipeline(
         if (WatchRequests.Covers(request.Op))
         {
             watchRequests.Execute(connection, request.Xid, request.Op, record, effects);
-            return (0, (long)record.Length * WatchReplay.EventBytesPerByte * ReadWindow.WorkPerByte);   // the most that it can send
+            // Charge the worst case: the most watch event bytes that a request of this length can trigger.
+            return (0, (long)record.Length * WatchReplay.EventBytesPerByte * ReadWindow.WorkPerByte);
         }
         var start = effects.Arena.Length;
         var work = reads.Work;
@@ -446,7 +467,8 @@ internal sealed partial class Pipeline(
     }
 
     /// <summary>
-    /// Fails a read because there is no memory for its watch. On this error, the client does not register the watch either.
+    /// Fails a read because there is no memory for its watch. A client does not register the watch when the read returns SystemError, so it
+    /// will not wait for an event that never comes.
     /// </summary>
     private void RefuseWatch(Connection connection, int xid, Effects effects)
     {
@@ -455,14 +477,15 @@ internal sealed partial class Pipeline(
         connections.Reply(connection, start, effects);
     }
 
-    /// <summary>Continues with the connection of a read that has its reply.</summary>
+    /// <summary>Dequeues a read whose reply has been sent, and then closes the connection or moves on to its next requests.</summary>
     private void Finish(Connection connection, in Request request, Effects effects)
     {
         var isUnknown = Operations.IsUnknown(request.Op);
         connection.Requests.ReadAnswered();
         Answered(connection, context.Machine.Zxid, effects);
         if (connection.IsReadOnly)
-            connections.Renew(connection);   // its next request may have stayed unread while this one was pending
+            // Restart the idle timeout, because the server may not have been reading from this client while the request was pending.
+            connections.Renew(connection);
         if (isUnknown)
             connections.Refuse(connection, $"unknown request type {(int)request.Op}", effects);
         else if (connection.IsReadOnly && request.Op == OpCode.CloseSession)
@@ -474,7 +497,7 @@ internal sealed partial class Pipeline(
         }
     }
 
-    /// <summary>Removes the oldest request, which has its reply.</summary>
+    /// <summary>Removes the connection's oldest request after its reply has been sent, and updates statistics and throttling.</summary>
     private void Answered(Connection connection, Zxid zxid, Effects effects)
     {
         var request = connection.Requests.Dequeue();
@@ -486,7 +509,10 @@ internal sealed partial class Pipeline(
         throttle.Answered(connection, RequestHeader.Length + request.Length, effects);
     }
 
-    /// <summary>Returns how a request is handled. One that cannot be decoded, or is disabled, is refused in order, like a read.</summary>
+    /// <summary>
+    /// Classifies a request as a read, write or sync. A malformed or disabled request counts as a read, so that its error reply is sent in
+    /// order without a log entry.
+    /// </summary>
     private RequestKind KindOf(Connection connection, OpCode op, ReadOnlySpan<byte> record) => Operations.Of(op).Kind switch
     {
         OperationKind.Write when WriteRecords.TakesZxid(op, record) => RequestKind.Write,

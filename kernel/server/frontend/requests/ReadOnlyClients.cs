@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The handling of clients in read-only mode (readonlymode.enabled): a member without a leader answers their reads.</summary>
+/// <summary>Serves clients in read-only mode (readonlymode.enabled), in which a member without a leader still answers reads.</summary>
 /// <remarks>
 /// Such a client sees the state that this member has applied, and may set watches. Nothing that it does reaches the log or a leader: the
 /// <see cref="Pipeline"/> handles each of its requests as a read, with the same flow control. When there is a leader again, its connection
@@ -13,22 +13,25 @@ internal sealed class ReadOnlyClients(Incarnation incarnation, Connections conne
     private const ulong LocalSession = 1UL << 63, Numbers = uint.MaxValue;
 
     /// <summary>
-    /// The last session id assigned in read-only mode. Ids of replicated sessions are zxids, which are positive. These ids are negative,
-    /// and differ for each member and each start.
+    /// The last session id assigned in read-only mode. These ids are negative, so they cannot collide with replicated session ids, which
+    /// are zxids. Each member uses a different range after every restart.
     /// </summary>
     private ulong _lastLocal = (Hash64.Bits(incarnation.DiskId + incarnation.Starts) | LocalSession) & ~Numbers;
 
     /// <summary>Whether this member is in read-only mode.</summary>
     public bool IsOffered { get; set; }
 
-    /// <summary>Serves a waiting connection whose client accepts a read-only server. Returns whether it was served or refused.</summary>
+    /// <summary>
+    /// Completes a pending handshake in read-only mode, if that mode is active and the client accepts it. Returns true if the connection
+    /// was either accepted or closed, and false if it keeps waiting.
+    /// </summary>
     public bool TryServe(Connection connection, Effects effects)
     {
         if (!IsOffered || !connection.AcceptsReadOnly || connection.State != ConnectionState.Connecting)
             return false;
         if (!MayContinueSession(connection))
         {
-            // No reply: only a majority can decide that a session has ended.
+            // Close without a reply. A rejection would tell the client that its session has expired, which only a majority can decide.
             connections.Refuse(connection, $"this server has no leader and does not know its session {connection.Session}", effects);
             return true;
         }

@@ -4,15 +4,16 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The answers to reads. An answer depends only on the machine's state and the request. The order of the checks is ZooKeeper's
-/// (docs/semantics.md#order-of-checks).
+/// Answers read requests from the state machine. Errors are checked in the same order as in ZooKeeper (docs/semantics.md#order-of-checks).
 /// </summary>
 internal sealed class Reads(
     Machine machine, Settings settings, Limits limits, Connections connections, ReplyCache cache, ClientBudget budget)
 {
     private const int ErrorOffset = sizeof(int) + ReplyHeader.Length - sizeof(int);
 
-    /// <summary>A long list is in the cache and in the buffers of the host at the same time.</summary>
+    /// <summary>
+    /// A long child list needs twice its size in memory, because it is in the reply cache and the host's send buffers at the same time.
+    /// </summary>
     private const int CopiesOfLongList = 2;
 
     private readonly Access _access = new();
@@ -27,7 +28,7 @@ internal sealed class Reads(
     /// <summary>The work of all answers so far, in bytes touched.</summary>
     public long Work => _access.Work.Bytes;
 
-    /// <summary>Appends the reply frame to a read, without its body if that is cached.</summary>
+    /// <summary>Writes the reply frame for a read request. A cached body is not copied into the frame, but returned separately.</summary>
     /// <returns>The watch to set when the reply is sent, and the cached body.</returns>
     public (WatchKinds, CachedBody) Answer(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer)
     {
@@ -42,7 +43,7 @@ internal sealed class Reads(
         return (watchToSet, body);
     }
 
-    /// <summary>Returns about how much memory the data and the lists of children in the reply to a read need, in bytes.</summary>
+    /// <summary>Estimates the memory, in bytes, for the znode data and child lists in the reply to the given read.</summary>
     public long MemoryFor(Connection connection, OpCode op, ReadOnlySpan<byte> record)
     {
         var reader = new JuteReader(record);
@@ -93,7 +94,7 @@ internal sealed class Reads(
             _ when connection.IsReadOnly && NeedsLeader(op) => ErrorCode.NotReadOnly,
             OpCode.Reconfig => RefuseReconfig(ref reader),
             OpCode.Sync => Sync(ref reader, writer),
-            _ when Operations.Changes(op) => ErrorCode.MarshallingError,   // the other writes are proposed
+            _ when Operations.Changes(op) => ErrorCode.MarshallingError,   // only malformed writes get here; valid ones are proposed
             _ => ErrorCode.Unimplemented,
         };
         if (error == ErrorCode.Ok)
@@ -106,7 +107,7 @@ internal sealed class Reads(
         return (watchToSet, default);
     }
 
-    /// <summary>Writes the body of the reply to a sync that is confirmed: its path.</summary>
+    /// <summary>Writes the body of a sync reply, which echoes the path from the request.</summary>
     public static ErrorCode Sync(ref JuteReader reader, JuteWriter writer)
     {
         var request = PathRequest.Read(ref reader);
@@ -129,7 +130,7 @@ internal sealed class Reads(
         var error = FindPermitted(connection, request.Path, malformed: false, Permissions.Read, out var slot);
         if (error == ErrorCode.NoAuth)
             return error;
-        watchToSet = request.Watch ? WatchKinds.Data : WatchKinds.None;   // even if there is no such znode
+        watchToSet = request.Watch ? WatchKinds.Data : WatchKinds.None;   // exists sets its watch even if the znode does not exist
         if (error == ErrorCode.Ok)
             machine.Tree.StatOf(slot).Write(writer);
         return error;
@@ -231,8 +232,9 @@ internal sealed class Reads(
     }
 
     /// <summary>
-    /// Counts the ephemerals with a prefix; returns false if their list exceeds the limit. Long comparisons with other paths count towards
-    /// the limit too, because neither the request size nor the reply size bounds that work.
+    /// Counts the session's ephemeral znodes whose paths start with the given prefix. Returns false if the reply would exceed the list size
+    /// limit. Long partial matches also count towards that limit, because neither the request size nor the reply size bounds the work of
+    /// comparing them.
     /// </summary>
     private bool TryCountEphemerals(SessionId session, ReadOnlySpan<byte> prefix, out int count)
     {
@@ -270,7 +272,9 @@ internal sealed class Reads(
         return ErrorCode.Ok;
     }
 
-    /// <summary>Returns the error of a reconfig that is malformed or disabled. All others are proposed.</summary>
+    /// <summary>
+    /// Returns the error for a reconfig request that is malformed or disabled. Valid reconfigs are proposed, and never reach this method.
+    /// </summary>
     private static ErrorCode RefuseReconfig(ref JuteReader reader)
     {
         ReconfigRequest.Read(ref reader);
@@ -288,7 +292,8 @@ internal sealed class Reads(
         var start = writer.BeginFrame();
         ReplyHeader.Write(writer, xid, machine.Zxid, ErrorCode.Ok);
         if (kind == MultiReadKind.Writes)
-            writer.Patch(start + ErrorOffset, (int)ErrorCode.MarshallingError);   // this error reply has a body: the terminator
+            // Unlike other error replies, this one has a body: the multi terminator that is written below.
+            writer.Patch(start + ErrorOffset, (int)ErrorCode.MarshallingError);
         else
             AnswerEach(connection, record, writer);
         MultiHeader.WriteEnd(writer);
@@ -296,8 +301,8 @@ internal sealed class Reads(
     }
 
     /// <summary>
-    /// Answers each operation separately. A small frame can name a large znode tens of thousands of times. So operations beyond a limit get
-    /// an error, which limits the memory that an answer takes.
+    /// Answers each operation of a multiRead. Once the reply exceeds its size limit, the remaining operations fail. Otherwise a small
+    /// request could exhaust memory by reading a large znode tens of thousands of times.
     /// </summary>
     private void AnswerEach(Connection connection, ReadOnlySpan<byte> record, JuteWriter writer)
     {
@@ -334,7 +339,10 @@ internal sealed class Reads(
         return ErrorCode.SystemError;
     }
 
-    /// <summary>Finds a znode and checks the permission, in the order that most reads share.</summary>
+    /// <summary>
+    /// Looks up a znode and checks the client's permission. Errors take the precedence that most reads use: MarshallingError, NoNode,
+    /// NoAuth.
+    /// </summary>
     private ErrorCode FindPermitted(Connection connection, ReadOnlySpan<byte> path, bool malformed, Permissions any, out int slot)
     {
         slot = Tree.None;
@@ -350,7 +358,10 @@ internal sealed class Reads(
     private bool MayDo(Connection connection, int slot, Permissions any) =>
         _access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), any, connection.Identities, settings.SkipAcl);
 
-    /// <summary>Whether the child list exceeds a size. It takes constant time, so that a rejected request cannot cause much work.</summary>
+    /// <summary>
+    /// Returns whether the znode's encoded child list exceeds the given size. This takes constant time, so rejecting an oversized listing
+    /// is cheap.
+    /// </summary>
     private bool HasListAbove(int slot, long bytes) => machine.Tree.ChildCountOf(slot) > 0 && machine.Tree.ListBytesOf(slot) > bytes;
 
     /// <summary>Writes an ACL for a client that may read but not administer the znode: the hashes of digest entries are hidden.</summary>

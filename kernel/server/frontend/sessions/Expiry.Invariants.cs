@@ -6,7 +6,7 @@ internal sealed partial class Expiry
 {
     /// <summary>Checks that an established leader has exactly one timer for each session.</summary>
     /// <param name="sessions">The replicated sessions.</param>
-    /// <param name="isLogApplied">Whether they reflect all entries that this leader has appended.</param>
+    /// <param name="isLogApplied">Whether all entries that this leader has appended have been applied.</param>
     /// <param name="now">The current time.</param>
     public void CheckInvariants(Sessions sessions, bool isLogApplied, Instant now)
     {

@@ -4,12 +4,13 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The session timers of the leader, which decide when a session expires (docs/design.md#sessions).</summary>
 /// <remarks>
-/// A session never expires early: its whole timeout must have passed since its last touch, by the leader's monotonic clock. A touch only
-/// records the time. When the timer fires, it is set again for the remaining time. So a request costs two array accesses, and a session
-/// costs about two timer firings per timeout, however many requests it sends.
+/// A session never expires early: its whole timeout must have passed, on the leader's monotonic clock, since its client was last heard from
+/// (its last touch). A touch only records the time; a timer that then fires too soon is rescheduled. So a request costs two array accesses,
+/// and a session costs about two timer firings per timeout, however many requests it sends.
 /// <para>
-/// Touches that wait in the sockets and queues of a paused or busy leader were sent in time. So sessions are checked only up to the instant
-/// for which all touches have been read from the sockets (<see cref="ReadHorizon"/>) and delivered (docs/design/sessions.md#late-hosts).
+/// A client may have pinged in time although its ping is still in the sockets or queues of a paused or busy leader. Expiry is therefore
+/// checked only up to the time for which all input has been read (<see cref="ReadHorizon"/>) and processed
+/// (docs/design/sessions.md#late-hosts).
 /// </para>
 /// </remarks>
 internal sealed partial class Expiry
@@ -18,29 +19,40 @@ internal sealed partial class Expiry
     {
         public SessionId Id;
         public Instant Touched;
-        /// <summary>The longest timeout that the client may assume.</summary>
+        /// <summary>The timeout used for expiry: the longest session timeout that the client may still be relying on.</summary>
         public int TimeoutMilliseconds;
         /// <summary>
-        /// The timeout granted to the newest attachment. It replaces a longer one once the client is known to have received it.
+        /// The session timeout negotiated on the client's newest connection. If it is shorter than <c>TimeoutMilliseconds</c>, it takes
+        /// effect only once the client is known to have received it.
         /// </summary>
         public int GrantedMilliseconds;
         public bool IsClosing;
-        /// <summary>The log says that the session is silent. When it no longer is, the log must say so too.</summary>
+        /// <summary>
+        /// Whether a log entry records this session as silent, which lets a new leader continue its timer. If the client is heard from
+        /// again, another entry must cancel that record.
+        /// </summary>
         public bool IsLogged;
-        /// <summary>How many times the expiry was postponed during the silence that is in the log, including by earlier leaders.</summary>
+        /// <summary>How many times this and earlier leaders have postponed the session's expiry since it went silent.</summary>
         public byte Postponements;
-        /// <summary>The end of the last postponement. A postponement by an earlier leader has ended with its leadership.</summary>
+        /// <summary>
+        /// When the latest postponement of the session's expiry ends. An earlier leader's postponement does not carry over to this leader.
+        /// </summary>
         public Instant PostponedUntil;
-        /// <summary>The entry of this leader that ended the last silence in the log.</summary>
+        /// <summary>
+        /// The index of the latest entry with which this leader marked the session as active again after it was logged as silent.
+        /// </summary>
         public LogIndex SilenceEnd;
-        /// <summary>The last entry of this leader that attaches the session.</summary>
+        /// <summary>The index of the latest entry that this leader appended to attach the session to a new connection.</summary>
         public LogIndex LastAttach;
 
         public readonly TimeSpan Timeout => new(TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
 
         public readonly Instant ExpiresAt => Touched + Timeout;
 
-        /// <summary>When the silence must be logged, or the session expires.</summary>
+        /// <summary>
+        /// When the timer must fire next: after half the timeout, to record in the log that the session is silent, and then at the
+        /// session's expiry.
+        /// </summary>
         public readonly Instant NextCheckAt =>
             IsLogged ? ExpiresAt : Touched + new TimeSpan((TimeoutMilliseconds + 1L) / 2 * TimeSpan.TicksPerMillisecond);
     }
@@ -49,28 +61,32 @@ internal sealed partial class Expiry
     public const int PostponementsMax = 3;
 
     /// <summary>
-    /// The minimum time that a host runs after a pause before sessions can expire: touches reported by other members take two round trips.
+    /// The minimum time after a process pause before sessions can expire again. It lets other members report their clients' activity, which
+    /// takes two round trips.
     /// </summary>
     public static readonly TimeSpan DrainTimeMin = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The upper bound on the drain time, however long the pause was.</summary>
+    /// <summary>The maximum time for which session expiry is suspended after a process pause, however long the pause was.</summary>
     public static readonly TimeSpan DrainTimeMax = TimeSpan.FromSeconds(1);
 
     private readonly Deadlines _deadlines = new();
     private Timer[] _timers = [];
     private Instant _clientsWaitUntil = Instant.Origin;
-    private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through queued inputs; Never if none wait
-    private Instant _passHorizon;                 // the horizon at the beginning of the current pass
+    // While inputs are queued in the host, expiry is checked only up to this time, before which all inputs have been delivered. It is
+    // Instant.Never if none are queued.
+    private Instant _delivered = Instant.Never;
+    // the next value of _delivered, once the host completes its current pass over queued inputs
+    private Instant _passHorizon;
     private LogIndex _applied;
     private Sessions? _sessions;
     private ReadHorizon _horizon;
 
-    /// <summary>The time of the next call of <see cref="TryTake"/>.</summary>
+    /// <summary>The time at which <see cref="TryTake"/> must next be called.</summary>
     public Instant NextDeadline => _horizon.EffectiveDeadline(_deadlines.Earliest);
 
     /// <summary>
-    /// Starts when this leader has applied its no-op entry. Touches known to earlier leaders are unknown here, so every timer starts anew,
-    /// less the silence that is in the log (docs/design.md#silence-in-the-log).
+    /// Starts the timers of all sessions, once this leader has applied its no-op entry. It does not know when earlier leaders last heard
+    /// from each client, so each session gets a full timeout, minus any silence recorded in the log (docs/design.md#silence-in-the-log).
     /// </summary>
     /// <remarks>
     /// Timers from this member's previous term as leader must be discarded. They lack the touches that other leaders have confirmed since,
@@ -107,17 +123,21 @@ internal sealed partial class Expiry
             IsLogged = session.SilentMilliseconds > 0,
             Postponements = session.Postponements,
             PostponedUntil = now.Instant,
-            // For a session created before the election: its client may not know of a shorter timeout yet.
+            // Use the longer timeout: a client that reconnected before this leader's election may not have learned of its new, shorter
+            // timeout yet.
             TimeoutMilliseconds = Math.Max(session.OwnerTimeoutMilliseconds, session.TimeoutMilliseconds),
             GrantedMilliseconds = session.TimeoutMilliseconds,
         };
         _deadlines.Set(row, _timers[row].NextCheckAt);
     }
 
-    /// <summary>Whether the log says that a session is silent. Then a touch counts only with an entry that ends the silence.</summary>
+    /// <summary>
+    /// Returns whether the log records the given session as silent. If so, renewing the session also requires a log entry that marks it as
+    /// active again.
+    /// </summary>
     public bool IsLogged(int row) => (uint)row < (uint)_timers.Length && _timers[row].IsLogged;
 
-    /// <summary>Records that an entry that ends a session's silence was appended.</summary>
+    /// <summary>Clears the session's silent state, after an entry that marks it as active again has been appended.</summary>
     public void ClearSilence(int row)
     {
         ref var timer = ref _timers[row];
@@ -127,20 +147,24 @@ internal sealed partial class Expiry
     }
 
     /// <summary>
-    /// Postpones the expiry of sessions while their clients may wait at a member (docs/design/sessions.md#postponed-expiry).
+    /// Postpones session expiry until the given time, because live clients may be waiting for a member to serve them
+    /// (docs/design/sessions.md#postponed-expiry).
     /// </summary>
     public void PostponeUntil(Instant end) => _clientsWaitUntil = end;
 
-    /// <summary>Whether the expiry of a session has been postponed during its current silence.</summary>
+    /// <summary>Returns whether the given session's expiry has been postponed since it went silent.</summary>
     public bool IsPostponed(int row) => _timers[row].Postponements > 0;
 
-    /// <summary>Records the index of the entry that ends a session's silence.</summary>
+    /// <summary>Records the index of the log entry that marks the given session as active again after it was logged as silent.</summary>
     public void SetSilenceEnd(int row, LogIndex entry) => _timers[row].SilenceEnd = entry;
 
-    /// <summary>Keeps a session alive until an entry that attaches it is applied (docs/design.md#touches-at-append).</summary>
+    /// <summary>
+    /// Keeps the session from expiring until the given entry, which attaches it to a new connection, is applied
+    /// (docs/design.md#touches-at-append).
+    /// </summary>
     public void KeepAliveUntilAttached(int row, LogIndex entry) => _timers[row].LastAttach = entry;
 
-    /// <summary>Records the last applied entry, before sessions are checked.</summary>
+    /// <summary>Records the applied index. Call this before checking sessions for expiry.</summary>
     public void AppliedThrough(LogIndex entry) => _applied = entry;
 
     /// <summary>
@@ -161,7 +185,10 @@ internal sealed partial class Expiry
     public bool MaySeemSilent(int row, LogIndex applied) =>
         (uint)row < (uint)_timers.Length && (_timers[row].IsLogged || _timers[row].SilenceEnd > applied);
 
-    /// <summary>Touches a session. Returns false if it has ended or is being closed; then nothing may be confirmed to its client.</summary>
+    /// <summary>
+    /// Renews the given session's timer. Returns false if the session has ended or is closing, in which case its pings and syncs must not
+    /// be answered.
+    /// </summary>
     public bool Touch(int row, SessionId id, ClockReading now)
     {
         if ((uint)row >= (uint)_timers.Length)
@@ -174,9 +201,9 @@ internal sealed partial class Expiry
     }
 
     /// <summary>
-    /// Applies the timeout of a new attachment, and touches the session if it is not closing. A longer timeout applies immediately. A
-    /// shorter one applies from <see cref="TryApplyGrantedTimeout"/>, because until then the client may not know it and may rely on the
-    /// longer one (docs/design/sessions.md#shorter-timeouts).
+    /// Records the session timeout negotiated on a reconnect, and renews the session unless it is closing. A longer timeout takes effect
+    /// immediately. A shorter one takes effect only in <see cref="TryApplyGrantedTimeout"/>, because until then the client may still be
+    /// relying on the old timeout (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public void Attached(int row, SessionId id, int oldTimeoutMilliseconds, int newTimeoutMilliseconds, ClockReading now)
     {
@@ -187,7 +214,10 @@ internal sealed partial class Expiry
         timer.TimeoutMilliseconds = Math.Max(timer.TimeoutMilliseconds, newTimeoutMilliseconds);
     }
 
-    /// <summary>Handles the first request of a session's newest attachment: the client knows its timeout. Touches the session.</summary>
+    /// <summary>
+    /// Switches the session to its newly negotiated timeout, and renews it. Called for the first request after a reconnect, which proves
+    /// that the client has received that timeout.
+    /// </summary>
     /// <returns>False if the session has ended or is being closed.</returns>
     public bool TryApplyGrantedTimeout(int row, SessionId id, ClockReading now)
     {
@@ -200,18 +230,21 @@ internal sealed partial class Expiry
         return true;
     }
 
-    /// <summary>Expires a session at an operator's request: its whole timeout counts as silent, and later touches are refused.</summary>
+    /// <summary>
+    /// Expires a session at an operator's request, by treating its whole timeout as elapsed. The client can no longer renew it.
+    /// </summary>
     public void ExpireByOperator(int row, ClockReading now)
     {
         ref var timer = ref _timers[row];
         timer.IsClosing = true;
-        // Queued touches cannot save this session, so backdate its expiry to the read horizon instead of waiting for them.
+        // Expiry normally waits until queued pings have been read. They cannot renew this session, so backdate its timer to make it expire
+        // immediately.
         var clock = Instant.Earlier(_horizon.Advance(now.Instant), _delivered);
         timer.Touched = clock + -timer.Timeout;
         _deadlines.Set(row, timer.ExpiresAt);
     }
 
-    /// <summary>Removes the timer of a session whose end was applied.</summary>
+    /// <summary>Removes a session's timer after the entry that closes or expires it has been applied.</summary>
     public void Closed(int row)
     {
         if (row >= _timers.Length)
@@ -220,7 +253,9 @@ internal sealed partial class Expiry
         _deadlines.Clear(row);
     }
 
-    /// <summary>Whether the close of a session has been requested. Its touches and syncs are refused.</summary>
+    /// <summary>
+    /// Returns whether the leader has decided to expire the given session. If so, its keep-alives and syncs are rejected.
+    /// </summary>
     public bool IsClosing(int row) => (uint)row < (uint)_timers.Length && _timers[row].IsClosing;
 
     /// <summary>Returns the time at which a session expires if it stays silent.</summary>
@@ -239,7 +274,9 @@ internal sealed partial class Expiry
         _horizon.Late(lateness, drainTime, ranAt, now.Instant);
     }
 
-    /// <summary>Records whether inputs are still queued in the host after a batch.</summary>
+    /// <summary>
+    /// Records whether inputs are still queued in the host after a batch, so that no session expires while its ping may be among them.
+    /// </summary>
     public void InputsDelivered(QueuedInputs queued, ClockReading now)
     {
         if (queued == QueuedInputs.SamePass)
@@ -249,8 +286,9 @@ internal sealed partial class Expiry
     }
 
     /// <summary>
-    /// Takes a session that has expired and marks it as closing, or a session whose silence must be logged: it has lasted for half the
-    /// timeout, or its expiry is postponed. The caller must be able to propose the entry.
+    /// Returns the next session that needs a log entry, if any. Either the session has expired, and is now marked as closing, or its
+    /// silence must be logged, because half its timeout has passed or its expiry was postponed. Call this only if the entry can be
+    /// proposed.
     /// </summary>
     /// <param name="now">The current time.</param>
     /// <param name="id">The session.</param>

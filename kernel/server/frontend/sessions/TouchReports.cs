@@ -2,17 +2,19 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>A touch of a session that a member reports to the leader.</summary>
+/// <summary>Tells the leader that a member has heard from a session's client, so that the leader renews the session.</summary>
 /// <param name="Session">The session.</param>
 /// <param name="Attachment">
-/// The session's attachment to that member. A report for an older attachment than the current one is refused.
+/// The number that identifies the session's connection. The leader rejects the report if the client has reconnected since.
 /// </param>
-/// <param name="IsFirst">Whether the first request of this attachment was received: then the client knows its timeout.</param>
+/// <param name="IsFirst">
+/// Whether this reports the connection's first request, which proves that the client knows its new session timeout.
+/// </param>
 internal readonly record struct TouchReport(SessionId Session, uint Attachment, bool IsFirst);
 
 /// <summary>
-/// The touch reports of a member that does not lead: the sessions that it heard from, and a confirmation round for its pongs and syncs
-/// (docs/design.md#confirmed-pongs).
+/// Builds and tracks the reports that a follower sends to the leader. Each lists the sessions that the follower has heard from, and asks
+/// for the leadership confirmation that its pending pings and syncs need (docs/design.md#confirmed-pongs).
 /// </summary>
 /// <remarks>
 /// Several reports can be outstanding. Each has a number that no other incarnation of this member uses. Only a response to the oldest one
@@ -34,17 +36,18 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
     public const int HeaderLength = 12, ReportLength = 13, ResponseLength = 20;
 
     private readonly List<Connection> _heard = [];
-    private readonly List<Connection> _underWay = [];   // of all outstanding reports, in order
+    private readonly List<Connection> _underWay = [];   // the connections in all unanswered reports, oldest report first
     private readonly Ring<(ulong Number, ulong Round, int Count, Instant FirstSentAt, Instant SentAt)> _outstanding = new(int.MaxValue);
-    // Report numbers differ from those of this member's other incarnations, even after a disk wipe.
+    // Derive the first report number from the start count and disk id, so that a late response from before a restart or disk wipe cannot
+    // match a new report.
     private ulong _lastNumber = ((ulong)incarnation.Starts << 40) + (uint)incarnation.DiskId;
 
     public int Outstanding => _outstanding.Count;
 
-    /// <summary>The number of the oldest outstanding report; 0 if there is none.</summary>
+    /// <summary>The sequence number of the oldest report that the leader has not answered, or 0 if there is none.</summary>
     public ulong Number => Outstanding == 0 ? 0 : _outstanding[0].Number;
 
-    /// <summary>The round that the oldest outstanding report confirms.</summary>
+    /// <summary>The confirmation round that completes when the leader answers the oldest outstanding report.</summary>
     public ulong Round => _outstanding[0].Round;
 
     /// <summary>The time at which the oldest outstanding report was last sent.</summary>
@@ -52,14 +55,16 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
 
     public bool HasHeard => _heard.Count > 0;
 
-    /// <summary>Records a touch of an established session.</summary>
+    /// <summary>Records that a frame arrived on the given connection, so that the next report renews its session.</summary>
     public void Heard(Connection connection)
     {
         connection.Touch.RequestToReport();
         KeepAlive(connection);
     }
 
-    /// <summary>Records a touch of a session whose connection is not being read.</summary>
+    /// <summary>
+    /// Adds the given connection's session to the next report without requiring a request from it, for example while it is throttled.
+    /// </summary>
     public void KeepAlive(Connection connection)
     {
         if (connection.Touch.HasTouchToReport)
@@ -69,15 +74,16 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
     }
 
     /// <summary>
-    /// Writes the next report, for rounds up to <paramref name="round"/>. Sessions beyond <paramref name="atMost"/> go into the following
-    /// report. Returns whether this report confirms the rounds.
+    /// Writes the next report, with at most <paramref name="atMost"/> sessions; any others wait for the following report. Returns true if
+    /// all sessions fit, in which case the leader's response confirms the rounds up to <paramref name="round"/>.
     /// </summary>
     public bool Write(Arena to, ulong round, int atMost, Instant now)
     {
         Invariant.Holds(Outstanding > 0 || _underWay.Count == 0);
         _heard.RemoveAll(isReplaced);
         var count = Math.Min(_heard.Count, atMost);
-        // Rounds of sessions that wait for the next report cannot be separated from the others. So this report confirms no round.
+        // If some sessions did not fit, this report must not confirm the round. That would also answer their pings, before the leader has
+        // renewed them.
         var confirmedRound = count == _heard.Count ? round : 0;
         _outstanding.Enqueue((++_lastNumber, confirmedRound, count, now, now));
         for (var i = 0; i < count; i++)
@@ -105,7 +111,8 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
         RemoveClosed(_heard);
     }
 
-    // The last touch of a closed connection is sent at most once. Repeated or long delayed, it would keep a dead client's session alive.
+    // Drops closed connections, so that their last activity is reported at most once. Repeating or delaying that report would keep a dead
+    // client's session alive.
     private static void RemoveClosed(List<Connection> connections) => connections.RemoveAll(static connection => connection.IsGone);
 
     private void Encode(Arena to, int from, int count)
@@ -125,25 +132,29 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
     }
 
     /// <summary>
-    /// Returns whether this connection's session id in the oldest outstanding report refers to this connection rather than to an earlier
-    /// one.
+    /// Returns whether the given connection was included in the oldest outstanding report or an earlier one. If not, a rejection of its
+    /// session in the leader's response refers to the session's previous connection.
     /// </summary>
     public bool IsReported(Connection connection) => connection.Touch.FirstReport <= Number;
 
-    /// <summary>Ends the oldest outstanding report, which was answered.</summary>
-    /// <param name="isComplete">Whether the leader has recorded all its touches. Otherwise first requests are reported again.</param>
+    /// <summary>Completes the oldest outstanding report after the leader has answered it.</summary>
+    /// <param name="isComplete">
+    /// Whether the leader recorded all of the report's touches. If not, their <c>IsFirst</c> flags are sent again in a later report.
+    /// </param>
     public void Answered(bool isComplete)
     {
         var (_, _, count, firstSentAt, _) = _outstanding.Dequeue();
         for (var i = 0; i < count; i++)
-            _underWay[i].Touch.Confirm(firstSentAt);   // the response may be to the first copy
+            _underWay[i].Touch.Confirm(firstSentAt);   // use the first send time: the response may predate any retransmission
         for (var i = 0; i < count; i++)
             if (isComplete)
                 _underWay[i].Touch.ReportRecorded();
         _underWay.RemoveRange(0, count);
     }
 
-    /// <summary>Ends all outstanding reports, whose responses will not count. Their sessions go into the next report.</summary>
+    /// <summary>
+    /// Abandons all outstanding reports, so that late responses to them are ignored. Their sessions are included in the next report.
+    /// </summary>
     public void GiveUp()
     {
         _outstanding.Clear();
@@ -154,7 +165,10 @@ internal sealed partial class TouchReports(Incarnation incarnation, Predicate<Co
         RemoveClosed(_heard);
     }
 
-    /// <summary>Drops the unreported touches. A leader sends no reports, so it would keep their connections for its whole term.</summary>
+    /// <summary>
+    /// Discards the unreported session activity when this member becomes the leader. A leader sends no reports, so the list would otherwise
+    /// keep those connection objects in memory for the whole term.
+    /// </summary>
     public void DropUnreported()
     {
         foreach (var connection in _heard)

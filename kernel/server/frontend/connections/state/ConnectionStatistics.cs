@@ -10,7 +10,7 @@ internal partial struct ConnectionStatistics
     public long Received, Sent;
     /// <summary>The operation of the last reply; <see cref="OpCode.Notification"/> before the first.</summary>
     public OpCode LastOp;
-    /// <summary>The xid of the last request; negative ones are not shown.</summary>
+    /// <summary>The xid of the last answered request. The cons command omits it if it is negative, as it is for a ping.</summary>
     public int LastCxid;
     /// <summary>The zxid of the last reply; −1 before the first.</summary>
     public Zxid LastZxid;

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Frontend;
 
 internal partial struct DelayedEvents
 {
-    /// <summary>Returns the memory of the events in bytes, with an overhead for each.</summary>
+    /// <summary>Returns the total size of the delayed events in bytes, adding <paramref name="overhead"/> for each event.</summary>
     public readonly long BytesWith(int overhead)
     {
         if (_frames is null)

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The watch events that <see cref="Connections"/> sends later on a connection.</summary>
+/// <summary>The watch events that <see cref="Connections"/> is holding back for one connection.</summary>
 internal partial struct DelayedEvents
 {
     private List<byte[]>? _frames;

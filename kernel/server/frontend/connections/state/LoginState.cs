@@ -9,15 +9,18 @@ internal struct LoginState()
     public readonly ReadOnlySpan<byte> Identities => _identities;
 
     /// <summary>
-    /// The connection's digest identities that the operator has listed, encoded. Unlisted digests prove nothing, because any password
-    /// yields one.
+    /// The connection's verified digest identities, encoded: those in quorate.digestFile, and the superuser's. Other digest identities do
+    /// not authenticate a client, because any password produces one.
     /// </summary>
     public byte[] ListedDigests { get; private set; } = [];
 
-    /// <summary>The serial number of the last ACL that was evaluated for a watch event, with the current identities.</summary>
+    /// <summary>
+    /// The serial number of the ACL that was last checked before sending a watch event. <c>MayReadCachedAcl</c> caches the result until the
+    /// identities change.
+    /// </summary>
     public ulong CachedAcl { get; private set; }
 
-    /// <summary>The number of auth and sasl packets after which the connection still lacked a required identity.</summary>
+    /// <summary>The number of auth and SASL packets that the client has sent without completing the required authentication.</summary>
     public int Packets { get; private set; }
 
     /// <summary>Whether the <see cref="CachedAcl"/> permits the client to read.</summary>

@@ -8,13 +8,13 @@ internal struct ReadWindowState()
     /// <summary>The maximum number of reads that are admitted at a time.</summary>
     public int Size { get; private set; } = Limits.InitialReadWindow;
 
-    /// <summary>The bytes of the replies in the last batch that has answered a read of the connection.</summary>
+    /// <summary>The reply bytes charged to this connection in the most recent batch that answered any of its reads.</summary>
     public int BatchBytes { get; private set; }
 
     /// <summary>Whether the connection has exhausted its read quota for this batch.</summary>
     public bool IsExhausted { get; private set; }
 
-    /// <summary>Counts a reply of the batch with this number.</summary>
+    /// <summary>Adds a reply's size to the connection's total for the given batch. The total restarts with each new batch.</summary>
     public void Count(ulong batch, int bytes)
     {
         if (_batch != batch)
@@ -25,7 +25,9 @@ internal struct ReadWindowState()
 
     public void Grow(int sizeMax) => Size = Math.Min(Size * 2, sizeMax);
 
-    /// <summary>Admits no read until <see cref="Resume"/>, and then only one at first.</summary>
+    /// <summary>
+    /// Marks the read quota as used up. No read is admitted until <see cref="Resume"/>, and the window then restarts at one read.
+    /// </summary>
     public void Exhaust()
     {
         IsExhausted = true;

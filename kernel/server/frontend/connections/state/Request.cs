@@ -7,7 +7,7 @@ internal enum RequestKind : byte
 {
     /// <summary>Answered by this server after all earlier requests of the connection.</summary>
     Read,
-    /// <summary>Proposed; answered when applied.</summary>
+    /// <summary>Proposed to the log, and answered when its entry is applied.</summary>
     Write,
     /// <summary>
     /// Answered when a read index requested after its arrival is confirmed. If the batch's quota for sync replies is used up by then, it is
@@ -16,7 +16,10 @@ internal enum RequestKind : byte
     Sync,
 }
 
-/// <summary>An unanswered request. Its record is in the connection's queue, or in the pipeline's if it was ready on arrival.</summary>
+/// <summary>
+/// An unanswered request. Its body is stored in the connection's buffer or, for a read that was ready on arrival, in the pipeline's shared
+/// buffer.
+/// </summary>
 internal struct Request
 {
     public const long Nowhere = -1;
@@ -26,7 +29,9 @@ internal struct Request
     public int Xid;
     public OpCode Op;
     public int Length;
-    /// <summary>The value of <see cref="RequestQueue.Pings"/> when the request arrived.</summary>
+    /// <summary>
+    /// The value of <see cref="RequestQueue.Pings"/> when the request arrived. The request waits until that many pings have been answered.
+    /// </summary>
     public int PingsBefore;
     public long Position;
     /// <summary>For a write, its sequence number. For a sync or a linearizable read, the confirmation round; 0 for none.</summary>

@@ -4,12 +4,14 @@ internal partial struct RequestQueue
 {
     public readonly Ring<Request>.UncountedItems Uncounted => _requests.Uncounted;
 
-    /// <summary>How often the connection must be in the pipeline's queue of ready reads.</summary>
+    /// <summary>
+    /// The number of entries that this connection should have in the pipeline's queue of ready reads, including stale ones.
+    /// </summary>
     public readonly int ReadyPlaces => Ready + _withdrawnReads;
 
     public readonly ref readonly Request Peek(int index) => ref _requests.Peek(index);
 
-    /// <summary>Recomputes the counters from the requests.</summary>
+    /// <summary>Checks the queue's counters by recomputing them from the queued requests.</summary>
     /// <param name="orderedPings">The unanswered pings whose pongs must precede later replies.</param>
     public readonly void CheckInvariants(int orderedPings)
     {

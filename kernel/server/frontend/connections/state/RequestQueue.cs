@@ -8,28 +8,32 @@ namespace Quorate.Kernel.Frontend;
 internal partial struct RequestQueue()
 {
     private readonly Ring<Request> _requests = new(int.MaxValue);
-    private int _withdrawnReads;   // each leaves a stale entry in the pipeline's ready queue
+    // Reads that went back to waiting for memory after they were ready. Each left a stale entry in the pipeline's ready queue.
+    private int _withdrawnReads;
     private int _pongs;
 
-    /// <summary>The number of oldest requests that are reads ready to be answered.</summary>
+    /// <summary>The number of reads at the head of the queue that are ready to be answered.</summary>
     public int Ready { get; private set; }
 
-    /// <summary>The number of oldest requests that are proposed writes or admitted reads.</summary>
+    /// <summary>
+    /// The number of requests at the head of the queue that are in progress: writes that were proposed, and reads that flow control has
+    /// admitted.
+    /// </summary>
     public int Proposed { get; private set; }
 
     /// <summary>The number of reads among <see cref="Proposed"/>.</summary>
     public int AdmittedReads { get; private set; }
 
-    /// <summary>The records of requests that could not be served immediately.</summary>
+    /// <summary>The encoded bodies of the requests that could not be served immediately.</summary>
     public ByteQueue Records { get; private set; } = new();
 
-    /// <summary>The sequence number of the last write that was proposed on this attachment.</summary>
+    /// <summary>The sequence number of the last write proposed for this connection.</summary>
     public ulong LastSequence { get; private set; }
 
     /// <summary>The sequence number of the last write that was applied.</summary>
     public ulong AppliedSequence { get; private set; }
 
-    /// <summary>The number of pings whose pongs precede the replies to all later requests. It may wrap around.</summary>
+    /// <summary>Counts the received pings that must be answered before any later request. The counter may wrap around.</summary>
     public int Pings { get; private set; }
 
     public readonly int Count => _requests.Count;
@@ -37,12 +41,14 @@ internal partial struct RequestQueue()
     /// <summary>The memory of the requests and their records, in bytes.</summary>
     public readonly long BufferBytes => Records.Capacity + (long)_requests.Capacity * Unsafe.SizeOf<Request>();
 
-    /// <summary>Whether a closeSession is proposed. Then no earlier request waits for a confirmation.</summary>
+    /// <summary>
+    /// Whether a closeSession has been proposed. If so, no earlier request can still be waiting for a ReadIndex confirmation.
+    /// </summary>
     public readonly bool HasProposedClose => Proposed > 0 && _requests[Proposed - 1].Op == OpCode.CloseSession;
 
     /// <summary>
-    /// Whether the last proposal is an unanswered reconfig. Nothing is proposed after a reconfig: the leader may hold it for a while, and
-    /// its reply is sent later than its entry is applied.
+    /// Whether the last proposal is an unanswered reconfig. Later requests must wait, or they could overtake it: the leader may delay a
+    /// reconfig, and its reply is sent only once the whole membership change completes.
     /// </summary>
     public readonly bool IsChangingMembers => Proposed > 0 && _requests[Proposed - 1] is { Kind: RequestKind.Write, Op: OpCode.Reconfig };
 
@@ -54,10 +60,10 @@ internal partial struct RequestQueue()
 
     public void CountPong() => _pongs = unchecked(_pongs + 1);
 
-    /// <summary>Returns whether a counted ping that arrived before a request is still unanswered.</summary>
+    /// <summary>Returns whether the given request must still wait for the reply to a ping that arrived before it.</summary>
     public readonly bool AwaitsPong(in Request request) => unchecked(request.PingsBefore - _pongs) > 0;
 
-    /// <summary>Removes the oldest request, which has its reply.</summary>
+    /// <summary>Removes the oldest request after its reply has been sent.</summary>
     public Request Dequeue()
     {
         var request = _requests.Dequeue();
@@ -86,14 +92,17 @@ internal partial struct RequestQueue()
     /// <summary>Adds the next admitted read to the <see cref="Ready"/> reads.</summary>
     public void MarkReady() => Ready++;
 
-    /// <summary>Records that the oldest ready read has its reply.</summary>
+    /// <summary>Records that the oldest ready read has been answered.</summary>
     public void ReadAnswered()
     {
         Invariant.Holds(Ready > 0);
         Ready--;
     }
 
-    /// <summary>Revokes the admission of all reads. The oldest read has left the pipeline's queue of ready reads already.</summary>
+    /// <summary>
+    /// Puts all admitted reads back to waiting. The caller has already removed the oldest one from the pipeline's ready queue; the others
+    /// leave stale entries there.
+    /// </summary>
     public void WithdrawReads()
     {
         _withdrawnReads = Ready - 1;
@@ -102,7 +111,10 @@ internal partial struct RequestQueue()
         AdmittedReads = 0;
     }
 
-    /// <summary>Skips a ready-queue entry left by a withdrawn read. Returns false if the connection has none.</summary>
+    /// <summary>
+    /// Returns true if the connection's next entry in the pipeline's ready queue is stale because of <c>WithdrawReads</c>, and counts it as
+    /// skipped.
+    /// </summary>
     public bool TrySkipWithdrawnRead()
     {
         if (_withdrawnReads <= 0)
@@ -111,7 +123,10 @@ internal partial struct RequestQueue()
         return true;
     }
 
-    /// <summary>Moves the syncs and reads that wait for one confirmation round to another round.</summary>
+    /// <summary>
+    /// Makes the syncs and reads that are waiting for confirmation round <paramref name="from"/> wait for round <paramref name="to"/>
+    /// instead.
+    /// </summary>
     public readonly void ChangeRound(ulong from, ulong to)
     {
         for (var i = 0; i < _requests.Count; i++)

@@ -9,9 +9,11 @@ internal enum ThrottleReasons : byte
     OwnUnanswered = 1,
     /// <summary>Too many unanswered requests on all connections.</summary>
     TotalUnanswered = 2,
-    /// <summary>The connection has a proposal, and consensus accepts none at present.</summary>
+    /// <summary>The connection is waiting to propose a request, because proposals cannot be accepted right now.</summary>
     CannotPropose = 4,
-    /// <summary>Too many requests or bytes of this connection whose replies the client has not read.</summary>
+    /// <summary>
+    /// The client has stopped reading its replies, and has reached the limit on requests or bytes whose replies are unread.
+    /// </summary>
     UnreadReplies = 8,
 }
 
@@ -21,18 +23,27 @@ internal struct ThrottleState
     /// <summary>When the server stopped reading from the connection, or the client last read its replies.</summary>
     public Instant Since { get; private set; }
 
-    /// <summary>While the client is stalled: the last time at which it stalled, read a part of its replies, or was throttled.</summary>
+    /// <summary>
+    /// The time from which a stalled client's inactivity is measured. It is reset when the client stalls, reads some of its replies, or
+    /// becomes throttled.
+    /// </summary>
     public Instant ProgressAt { get; private set; }
 
     /// <summary>The bytes of the <see cref="UnreadRequests"/>.</summary>
     public long UnreadBytes { get; private set; }
 
-    /// <summary>While the client is stalled: the requests that were unanswered when it stalled, or have arrived since.</summary>
+    /// <summary>
+    /// For a client that has stopped reading its replies: the number of requests that were unanswered when it stopped, plus those received
+    /// since.
+    /// </summary>
     public int UnreadRequests { get; private set; }
 
     private ThrottleReasons _reasons;
 
-    /// <summary>Whether the connection is in the throttle's list. It stays there for a while after its last reason has ended.</summary>
+    /// <summary>
+    /// Whether the connection is in the list of throttled connections. Removal is lazy, so it may still be listed after throttling has
+    /// ended.
+    /// </summary>
     public bool IsListed { get; private set; }
 
     public readonly bool IsThrottled => _reasons != ThrottleReasons.None;

@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>A connection's share of the totals that <see cref="Connections"/> keeps, and the position of its last reply.</summary>
+/// <summary>
+/// Per-connection accounting for <see cref="Connections"/>: buffer memory, unanswered requests, and the position of the last reply.
+/// </summary>
 internal struct TrafficState
 {
     /// <summary>The value of <see cref="Connection.BufferBytes"/> when it was last counted.</summary>
@@ -11,15 +13,15 @@ internal struct TrafficState
 
     public int UnansweredBytes { get; private set; }
 
-    /// <summary>The position of the connection's last reply among the effects of the batch.</summary>
+    /// <summary>The index of the connection's last reply in the batch's list of effects.</summary>
     public int LastReply { get; private set; }
 
-    /// <summary>Whether the client does not read its replies.</summary>
+    /// <summary>Whether the client has stopped reading its replies.</summary>
     public bool IsStalled { get; private set; }
 
     public void CountBuffers(long bytes) => BufferBytes = bytes;
 
-    /// <summary>Adds to the unanswered requests and their bytes. Negative numbers are for answered requests.</summary>
+    /// <summary>Adjusts the counts of unanswered requests and bytes. Pass negative values when requests are answered.</summary>
     public void CountUnanswered(int requests, int bytes)
     {
         Unanswered += requests;

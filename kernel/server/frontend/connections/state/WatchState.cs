@@ -10,17 +10,26 @@ internal struct WatchState
     /// <summary>The peak size of the connection's watches, in bytes.</summary>
     public long MostBytes { get; private set; }
 
-    /// <summary>The bytes that its watches have ever added to the table. A path that was watched already adds none.</summary>
+    /// <summary>
+    /// The cumulative bytes that this connection's watches have added to the watch table. A path that is already in the table is not
+    /// counted again.
+    /// </summary>
     public long AddedBytes { get; private set; }
 
-    /// <summary>Counts a new watch, with the bytes that it has added to the table and the bytes of all the connection's watches.</summary>
+    /// <summary>
+    /// Accounts for a new watch. <paramref name="addedBytes"/> is how much the watch table grew, and <paramref name="totalBytes"/> is the
+    /// new size of all of this connection's watches.
+    /// </summary>
     public void Count(long addedBytes, long totalBytes)
     {
         AddedBytes += addedBytes;
         MostBytes = Math.Max(MostBytes, totalBytes);
     }
 
-    /// <summary>Records that a watch matches the event with this number. Returns false if another watch has matched it before.</summary>
+    /// <summary>
+    /// Returns true only the first time that it is called for the given event number, so that a connection gets one notification even if
+    /// several of its watches match.
+    /// </summary>
     public bool TryClaimEvent(ulong number)
     {
         if (_lastEvent == number)
