@@ -8,7 +8,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>Contexts for PostgreSQL and SQL Server on a simulated database.</summary>
+/// <summary>Tests that EF Core contexts configured for PostgreSQL or SQL Server run against the simulated database.</summary>
 [NeedsDotnet10]
 public class DbContextTests
 {
@@ -107,7 +107,7 @@ public class DbContextTests
                 account.Balance++;
             }
             await till.SaveChangesAsync();
-            // The save has returned the new version.
+            // This second save succeeds only if the previous one refreshed the entity's row version.
             account.Balance++;
             await till.SaveChangesAsync();
         }

@@ -11,7 +11,7 @@ using ILogger = Microsoft.Extensions.Logging.ILogger;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>Which logged or unobserved exceptions fail a run, and how an application that never starts is reported.</summary>
+/// <summary>Tests which logged or unobserved exceptions fail a chaos run, and how an application that never starts is reported.</summary>
 [NeedsDotnet10]
 public class ErrorTests
 {
@@ -150,7 +150,9 @@ public class ErrorTests
         Assert.Equal(fails ? "Exception" : null, (found as ChaosException)?.Verdict ?? found?.Message);
     }
 
-    /// <summary>The storms last from 3 s to 13 s, and from 93 s to 103 s.</summary>
+    /// <summary>
+    /// The fault injection phases (storms) last from 3 s to 13 s and from 93 s to 103 s, so the first minute without faults ends at 73 s.
+    /// </summary>
     [Theory]
     [InlineData(70, typeof(InvalidOperationException), null)]
     [InlineData(75, typeof(InvalidOperationException), "Exception")]

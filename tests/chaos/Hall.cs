@@ -13,7 +13,9 @@ internal sealed class Hall(DbContextOptions options) : DbContext(options)
 
     public static Hall In(ChaosSqlDatabase database) => new(new DbContextOptionsBuilder().UseSqlite(database.ConnectionString).Options);
 
-    /// <summary>Sells the seat after the highest one. Without a lock or a transaction, two callers can sell the same seat.</summary>
+    /// <summary>
+    /// Reads the highest sold seat number and sells the next one. Without a lock or a transaction, two callers can sell the same seat.
+    /// </summary>
     public async Task SellAsync()
     {
         Add(new Seat { Number = 1 + (await Seats.MaxAsync(static seat => (int?)seat.Number) ?? 0) });

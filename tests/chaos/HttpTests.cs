@@ -6,13 +6,13 @@ using Microsoft.AspNetCore.Http;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>Kestrel and HttpClient on the simulated network.</summary>
+/// <summary>Tests that Kestrel and HttpClient work over the simulated network and are affected by its faults.</summary>
 [NeedsDotnet10]
 public class HttpTests
 {
     private static readonly HttpClient Shared = new() { Timeout = Seconds(30) };
 
-    /// <summary>The call begins at 10 s, and its endpoint takes 2 s.</summary>
+    /// <summary>The HTTP call under test starts at 10 s and the endpoint takes 2 s, so without faults the reply arrives at 12 s.</summary>
     [Theory]
     [InlineData("", "b at 12 s")]
     [InlineData("at 9s cut c1 -> c2 for 11s", "b at 22 s")]
@@ -39,7 +39,7 @@ public class HttpTests
             world.Computer("a").RunApplication(async _ =>
             {
                 var watch = Stopwatch.StartNew();
-                await Task.WhenAll(Call(), Task.Delay(Seconds(10)));   // leaves an open connection
+                await Task.WhenAll(Call(), Task.Delay(Seconds(10)));   // the first call leaves a pooled connection for the second
                 var problem = await Record.ExceptionAsync(async () => outcome = await Call());
                 outcome = $"{problem?.GetType().Name ?? outcome} at {watch.Elapsed.TotalSeconds:0} s";
             });

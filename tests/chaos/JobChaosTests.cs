@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>A scheduled job on three computers, under faults and with wrong clocks.</summary>
+/// <summary>Tests a scheduled job that is deployed on three machines, under injected faults and clock jumps.</summary>
 [NeedsDotnet10]
 public class JobChaosTests
 {
@@ -19,7 +19,7 @@ public class JobChaosTests
 
     private static readonly string[] Names = ["job-1", "job-2", "job-3"];
 
-    /// <summary>The variable QUORATE_JOB_SEEDS sets the number of seeds.</summary>
+    /// <summary>Set the environment variable QUORATE_JOB_SEEDS to change the number of seeds.</summary>
     [Fact]
     public void Under_all_faults_no_job_run_is_skipped_repeated_after_completion_or_run_concurrently()
     {
@@ -41,7 +41,9 @@ public class JobChaosTests
         Assert.NotEqual(0, repeats);
     }
 
-    /// <summary>The job starts for the first time at 10 s.</summary>
+    /// <summary>
+    /// The scheduler first starts at 10 s, so the cases cover a clock jump both before (5 s) and after (30 s) that start.
+    /// </summary>
     [Theory]
     [InlineData("c1", 5)]
     [InlineData("c1", 30)]
@@ -110,7 +112,10 @@ public class JobChaosTests
         Assert.Equal($"app, process {Environment.ProcessId}", Encoding.UTF8.GetString(holder.Data));
     });
 
-    /// <summary>Requires that runs are on time by the clock of job-3, which no fault changes. The first leader is job-1.</summary>
+    /// <summary>
+    /// Runs the scheduled job under the given faults, and checks that no run is early or more than <paramref name="delayMax"/> late. Time
+    /// is measured on job-3, whose clock the faults leave alone. The initial leader is job-1.
+    /// </summary>
     private static void RunOnTime(string faults, TimeSpan delayMax) => Chaos.Replay($"{Computers}\n{faults}", async world =>
     {
         var ledger = Start<QuickJob>(world, world.Ensemble(members: 1), delay: Seconds(PeriodSeconds));
@@ -182,7 +187,7 @@ public class JobChaosTests
         {
             var cancellationToken = run.Leadership.CancellationToken;
             ledger.Begin(run);
-            // The record shows whether an earlier attempt counts as complete.
+            // Read the scheduler's progress znode, to detect a run that is started again after it was recorded as successful.
             var record = await ReadRecord(cancellationToken);
             if (run.Leadership.MayAct && (DateTimeOffset?)record["lastSuccess"]?["due"] >= run.DueTime)
                 ledger.Violation ??= $"The run of {run.DueTime:u} began after its completion.";
@@ -193,7 +198,9 @@ public class JobChaosTests
                 run.Leadership.FencingToken, $"finish {run.DueTime:u}", () => ledger.Finish(run), cancellationToken);
         }
 
-        /// <summary>Retries, because this job must not fail.</summary>
+        /// <summary>
+        /// Reads the scheduler's progress znode. Transient errors are retried, because the test requires that the job itself never fails.
+        /// </summary>
         private async Task<JsonNode> ReadRecord(CancellationToken cancellationToken)
         {
             while (true)
@@ -208,16 +215,19 @@ public class JobChaosTests
         }
     }
 
-    /// <summary>What the job has done on all computers.</summary>
+    /// <summary>Records the job's runs across all machines, and detects runs that are missing, early or out of order.</summary>
     private sealed class Ledger(ChaosDatabase database, DateTimeOffset start)
     {
-        /// <summary>The first due time. The job starts within a second of a period boundary, and runs are due mid-period.</summary>
+        /// <summary>
+        /// The due time of the first run. It is half a period after the start, because the scheduler starts within a second of a period
+        /// boundary and the schedule fires in the middle of each period.
+        /// </summary>
         private readonly DateTimeOffset _first = start + Seconds(PeriodSeconds / 2);
         private ScheduledRun? _lastBegun;
 
         public ChaosDatabase Database => database;
 
-        /// <summary>The due times of the runs whose work is done.</summary>
+        /// <summary>The due times of the runs that have finished their work.</summary>
         public SortedSet<DateTimeOffset> Runs { get; } = [];
 
         public int Repeats { get; private set; }

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Hosting;
 
-/// <summary>A lock holder that wakes up from a pause long after its lease has ended.</summary>
+/// <summary>Tests what a lock holder observes when it resumes from a process pause long after its lease has expired.</summary>
 [NeedsDotnet10]
 public class PauseTests
 {

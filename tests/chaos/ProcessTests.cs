@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>The start, the crash and the exit of an application.</summary>
+/// <summary>Tests how the simulator handles an application's startup, crashes and exits.</summary>
 [NeedsDotnet10]
 public class ProcessTests
 {

@@ -8,14 +8,16 @@ using Quorate.Simulation.Hooks;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>What .NET does inside a simulated application, and outside of it.</summary>
+/// <summary>
+/// Tests that .NET timers, threads, clocks and random numbers are simulated inside an application, and stay real outside it.
+/// </summary>
 [NeedsDotnet10]
 public class RuntimeTests
 {
     private static readonly Random StaticRandom = new();
     private static readonly TimeSpan Wait = Seconds(20);
 
-    /// <summary>Each of these takes 20 simulated seconds.</summary>
+    /// <summary>Ways to wait using different .NET and library APIs. Each takes 20 simulated seconds.</summary>
     private static readonly Dictionary<string, Func<Task>> Blocks = new()
     {
         ["Task.Run"] = () => Task.Run(() => Task.Delay(Wait)),
@@ -116,7 +118,7 @@ public class RuntimeTests
                     Guid.NewGuid(), Random.Shared.Next(), StaticRandom.Next(), RandomNumberGenerator.GetHexString(16), DateTime.UtcNow)));
             await world.CalmAsync(Seconds(1));
         });
-        Assert.Equal(drawn[..10], drawn[10..20]);   // the first seed runs twice
+        Assert.Equal(drawn[..10], drawn[10..20]);   // Chaos.Check runs the first seed twice, with 10 values per run
         Assert.Equal(20, drawn.Distinct().Count());
     }
 

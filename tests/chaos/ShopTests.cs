@@ -2,7 +2,7 @@ using Shop;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>The sample Shop, without and with planted bugs.</summary>
+/// <summary>Tests that the Shop sample passes its chaos test, and that bugs planted in it are detected.</summary>
 [NeedsDotnet10]
 public class ShopTests
 {
@@ -25,7 +25,7 @@ public class ShopTests
             GC.Collect();
             GC.WaitForPendingFinalizers();
         }
-        // The threads of the last runs may not have ended yet.
+        // Check only the first three runs. Threads of the last two may still be running and keeping their databases alive.
         Assert.DoesNotContain(databases[..3], static database => database.IsAlive);
 
         async Task World(ChaosWorld world)
@@ -36,7 +36,10 @@ public class ShopTests
         }
     }
 
-    /// <summary>When the storm ends, every clock advances to the member's time, so eight runs become due at once.</summary>
+    /// <summary>
+    /// The server's clock jumps ahead by eight minutes. When fault injection ends, all other clocks are advanced to match it, so eight
+    /// billing runs become due at once.
+    /// </summary>
     [Fact]
     public void Billing_catches_up_after_the_clocks_jump_ahead() => Chaos.Replay("""
         members 1
@@ -61,7 +64,8 @@ public class ShopTests
     {
         Planted.Active.Value = bug;
         var clients = string.Concat(computers.Split(' ').Select(static (name, index) => $"client {index + 1} program={name}\n"));
-        // Which transactions are slow depends on the seed.
+        // Try several seeds and take the first failure, because the seed determines which transactions are slow and so whether the bug is
+        // triggered.
         var found = Enumerable.Range(31, 30)
             .Select(seed => Record.Exception(() => Chaos.Replay($"seed {seed}\nmembers 1\n{clients}{faults}", World, $"{bug}")))
             .OfType<ChaosException>().First();
@@ -70,11 +74,15 @@ public class ShopTests
         Assert.Matches($"(?s){story}", found.Story);
         Assert.Contains("<circle class='log", File.ReadAllText(found.Page!), StringComparison.Ordinal);
 
-        // With only some of its computers, the shop cannot meet all its requirements on progress.
+        // These scenarios run only some of the shop's machines, so its liveness requirements cannot all be met. Check only the invariants,
+        // except for NeverRetakes, which is a liveness bug.
         Task World(ChaosWorld world) => bug == Bug.NeverRetakes ? ShopWorld.RunAsync(world) : Storm(world);
     }
 
-    /// <summary>Searches and shrinks as a user's test does, and prints the report. It takes minutes.</summary>
+    /// <summary>
+    /// Searches for a failing seed and shrinks the failure, as a user's test would, and prints the report. Runs only on request, because it
+    /// takes minutes.
+    /// </summary>
     [Theory(Explicit = true), MemberData(nameof(Bugs))]
     public void Seeds_find_a_planted_bug(Bug bug)
     {
@@ -85,7 +93,10 @@ public class ShopTests
         Chaos.Replay(found.Scenario!, ShopWorld.RunAsync);
     }
 
-    /// <summary>500 seeds do not find the unfenced read. A late write would have to arrive between a read and the next write.</summary>
+    /// <summary>
+    /// The planted bugs to search for. UnfencedRead is excluded because 500 seeds do not trigger it: a delayed write would have to arrive
+    /// between a read and the next write.
+    /// </summary>
     public static TheoryData<Bug> Bugs => [.. Enum.GetValues<Bug>().Except([Bug.None, Bug.UnfencedRead])];
 
     private static async Task Storm(ChaosWorld world)

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Hosting;
 
-/// <summary>The graceful shutdown of an application, as in a deployment.</summary>
+/// <summary>Tests the graceful shutdown and restart of a simulated application, as during a deployment.</summary>
 [NeedsDotnet10]
 public class ShutdownTests
 {
@@ -43,7 +43,9 @@ public class ShutdownTests
         Assert.Equal(["begins", "ends", "begins"], steps);
     }
 
-    /// <summary>In the second case the pause could excuse the slow shutdown, so the bug is detected only after the storm.</summary>
+    /// <summary>
+    /// In the second case, the injected pause could explain the slow shutdown, so the bug is reported only after fault injection has ended.
+    /// </summary>
     [Theory]
     [InlineData("at 10s restart c1")]
     [InlineData("at 10s restart c1\nat 11s pause c1 for 1s")]
@@ -78,7 +80,7 @@ public class ShutdownTests
 
     private static Task NeverStop(Leadership leadership) => Task.Delay(Timeout.Infinite);
 
-    /// <summary>Runs a leader service on the computers a and b. The first one leads first.</summary>
+    /// <summary>Runs a leader service on machines a and b. Machine b starts 5 s later, so a is the first leader.</summary>
     private static void RunLeaders(ChaosWorld world, Func<Leadership, Task> lead)
     {
         foreach (var (name, delay) in new[] { ("a", 0), ("b", 5) })

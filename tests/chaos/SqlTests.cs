@@ -7,7 +7,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace Quorate.Tests.Hosting;
 
-/// <summary>The application's own SQL on a simulated database.</summary>
+/// <summary>Tests how an application's SQL statements and transactions behave on the simulated database.</summary>
 [NeedsDotnet10]
 public class SqlTests
 {
@@ -109,7 +109,9 @@ public class SqlTests
         Assert.Single(numbers);
     }
 
-    /// <summary>A context whose model no other test builds.</summary>
+    /// <summary>
+    /// A context type that no other test uses, so that EF Core has not cached its model and must build it during the first run.
+    /// </summary>
     private sealed class UnusedContext(DbContextOptions options) : DbContext(options);
 
     [Fact]
@@ -249,7 +251,7 @@ public class SqlTests
             {
                 var transaction = Open(database).BeginTransaction();
                 await transaction.Connection!.ExecuteAsync(Insert, new { number = 13 }, transaction);
-                // An action in the middle of a step checks the invariants too.
+                // Acting on a resource triggers an invariant check right here, while the insert is still uncommitted.
                 world.Resource("ledger").Act(1);
             });
             world.Computer("b").RunApplication(async _ =>
@@ -422,7 +424,7 @@ public class SqlTests
         Assert.Contains("no such table: Saets", found.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Windows cannot delete the database file while a connection is open.</summary>
+    /// <summary>Leftover connections must be closed, because Windows cannot delete the database file while one is open.</summary>
     [Fact]
     public void The_end_of_a_world_closes_the_connections_that_applications_left_open()
     {
@@ -462,7 +464,10 @@ public class SqlTests
     private static void RunCalm(Func<ChaosSqlDatabase, Task> main, string expected) =>
         RunCalm((database, name) => name == "a" ? main(database) : Task.CompletedTask, expected);
 
-    /// <summary>Runs the computers a and b without faults, and compares the numbers of the seats in the order of their sale.</summary>
+    /// <summary>
+    /// Runs <paramref name="main"/> on machines a and b without faults. Then asserts that the sold seat numbers, in order of sale, equal
+    /// <paramref name="expected"/>.
+    /// </summary>
     private static void RunCalm(Func<ChaosSqlDatabase, string, Task> main, string expected) =>
         Chaos.Replay(Pair, async world =>
         {
@@ -473,7 +478,10 @@ public class SqlTests
             Assert.Equal(expected, string.Join(' ', database.Query<long>("SELECT Number FROM Seats ORDER BY Id")));
         });
 
-    /// <summary>Lets two computers sell seats in a storm, and returns the prices. A lost connection restarts the application.</summary>
+    /// <summary>
+    /// Has two machines sell seats under injected faults, and checks that no seat is sold twice. Returns the stored prices, so that runs
+    /// can be compared. An application that loses its database connection is restarted.
+    /// </summary>
     private static string RunBoxes(int seed, Func<ChaosSqlDatabase, Task> sell)
     {
         var prices = "";

@@ -1,6 +1,9 @@
 namespace Quorate.Tests.Hosting;
 
-/// <summary>The only test of this program that runs on every runtime. Dotnet11Tests starts it on .NET 11.</summary>
+/// <summary>
+/// Tests the chaos kit's .NET version check. It is the only test in this assembly that also runs on newer runtimes, and Dotnet11Tests runs
+/// it on .NET 11.
+/// </summary>
 public class VersionTests
 {
     [Fact]

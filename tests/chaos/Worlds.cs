@@ -4,7 +4,10 @@ internal static class Worlds
 {
     public static TimeSpan Seconds(double count) => TimeSpan.FromSeconds(count);
 
-    /// <summary>Runs an application twice without faults, and requires that it ends within a simulated minute.</summary>
+    /// <summary>
+    /// Runs an application without faults, and asserts that it finishes within a simulated minute. The simulation runs twice, to check that
+    /// it is deterministic.
+    /// </summary>
     public static void RunAlone(Func<Task> main) => Chaos.Replay(seed: 1, async world =>
     {
         var hasEnded = false;
@@ -18,7 +21,7 @@ internal static class Worlds
         Assert.True(hasEnded, "The application has not ended.");
     });
 
-    /// <summary>Runs the computers a (c1) and b (c2) for a minute with the given faults.</summary>
+    /// <summary>Simulates machines a and b for a minute with the given faults, which refer to them as c1 and c2.</summary>
     public static void RunPair(string faults, Action<ChaosWorld> describe) =>
         Chaos.Replay($"members 1\nclient 1 program=a\nclient 2 program=b\n{faults}", async world =>
         {
@@ -26,7 +29,7 @@ internal static class Worlds
             await world.StormAsync(Faults.All, Seconds(60));
         });
 
-    /// <summary>Returns the verdict of a test; null if it passes.</summary>
+    /// <summary>Runs the given chaos test, and returns the name of the check that failed, or null if the test passes.</summary>
     public static string? VerdictOf(Action test) =>
         Record.Exception(test) is { } found ? Assert.IsType<ChaosException>(found).Verdict : null;
 

@@ -1,5 +1,7 @@
 namespace Quorate.Tests.Coyote;
 
-/// <summary>Runs one exploration at a time, because the planted race is active for the whole process.</summary>
+/// <summary>
+/// Keeps the Coyote tests from running in parallel, because the switch that enables a deliberately planted race is global to the process.
+/// </summary>
 [CollectionDefinition("coyote", DisableParallelization = true)]
 public sealed class OneAtATime;

@@ -2,7 +2,9 @@ using Microsoft.Coyote.Specifications;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>In every schedule, the client's completion pump completes all callers, even if one continuation blocks.</summary>
+/// <summary>
+/// Tests that the client's completion pump completes every request in all explored thread interleavings, even if one continuation blocks.
+/// </summary>
 [Collection("coyote")]
 public class CompletionPumpScenarios
 {
@@ -42,7 +44,7 @@ public class CompletionPumpScenarios
         await second.Completion.Task;
     }
 
-    /// <summary>A request and its result.</summary>
+    /// <summary>A fake request, with a callback that runs just before its task is completed.</summary>
     private sealed class PendingRequest
     {
         public TaskCompletionSource Completion { get; } = new();
@@ -50,7 +52,10 @@ public class CompletionPumpScenarios
         public Action Complete { get; set; } = static () => { };
     }
 
-    /// <summary>Answers all requests like the client: it creates results under a lock, and completes callers outside of it.</summary>
+    /// <summary>
+    /// A stand-in for the client that owns the pump. Like the real client, it produces results under a lock and completes the callers'
+    /// tasks outside the lock.
+    /// </summary>
     private sealed class RequestServer : ICompletionOwner
     {
         private readonly object _gate = new();

@@ -3,7 +3,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>In every schedule, the client's deadline and callback threads run all work that is due, and then exit.</summary>
+/// <summary>
+/// Tests that the client's deadline and callback threads run all due work and then exit, in all explored thread interleavings.
+/// </summary>
 [Collection("coyote")]
 public class DeadlineScenarios
 {
@@ -80,7 +82,7 @@ public class DeadlineScenarios
         Specification.Assert(calls == 4, "idle after {0} calls", calls);
     }
 
-    /// <summary>Threads whose schedule Coyote controls.</summary>
+    /// <summary>Starts "threads" as tasks, so that Coyote can control their scheduling.</summary>
     private sealed class Threads
     {
         private readonly List<Task> _started = [];

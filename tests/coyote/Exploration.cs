@@ -5,7 +5,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Coyote;
 
-/// <summary>Runs a concurrent scenario with many schedules.</summary>
+/// <summary>Uses Coyote to run a concurrent scenario under many different thread interleavings (schedules).</summary>
 internal static class Exploration
 {
     private const uint SchedulesClean = 500;
@@ -20,7 +20,9 @@ internal static class Exploration
         Assert.Empty(report.UncontrolledInvocations);
     }
 
-    /// <summary>Asserts that with a planted race, a schedule fails with a certain error.</summary>
+    /// <summary>
+    /// Enables the given planted race, and asserts that Coyote finds a failing schedule whose report contains <paramref name="says"/>.
+    /// </summary>
     public static void Finds(Race race, Func<Task> scenario, string says)
     {
         var report = Explore(scenario, race, SchedulesPlanted);
@@ -34,7 +36,8 @@ internal static class Exploration
             .WithTelemetryEnabled(false)
             .WithVerbosityEnabled(VerbosityLevel.None)
             .WithTestingIterations(schedules)
-            .WithRandomGeneratorSeed(race == Race.None ? (uint)TestSeed.Value : 1)   // a planted race is known to show at seed 1
+            // Use a fixed seed for planted races. Seed 1 is known to expose them, so these tests cannot be flaky.
+            .WithRandomGeneratorSeed(race == Race.None ? (uint)TestSeed.Value : 1)
             .WithMaxSchedulingSteps(5_000)
             // This wall-clock limit is generous because the machine may be busy. Coyote detects real deadlocks without waiting for it.
             .WithDeadlockTimeout((uint)StandstillTimeout.TotalMilliseconds)

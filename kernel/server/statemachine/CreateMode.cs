@@ -2,7 +2,10 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The kind of znode that a create makes. The operation decides about containers and TTLs, the flags about the rest.</summary>
+/// <summary>
+/// The kind of znode that a create request makes. The opcode determines whether it is a container or TTL znode, and the request's flags
+/// whether it is ephemeral or sequential.
+/// </summary>
 internal readonly record struct CreateMode(bool Ephemeral, bool Sequential, bool Container, bool Ttl)
 {
     private const int EphemeralFlag = 1, SequentialFlag = 2, SequentialEphemeralFlag = 3;
@@ -22,13 +25,15 @@ internal readonly record struct CreateMode(bool Ephemeral, bool Sequential, bool
         return ttlMode && ttl is < 1 or > TtlMax ? ErrorCode.BadArguments : ErrorCode.Ok;
     }
 
-    /// <summary>Whether the flags are valid for some operation.</summary>
+    /// <summary>Whether the given flags are one of ZooKeeper's create modes.</summary>
     public static bool IsKnown(int flags) => flags is >= 0 and <= SequentialTtlFlag;
 
     /// <summary>Whether the flags are valid for operations other than createTTL.</summary>
     public static bool HasNoTtl(int flags) => flags is >= 0 and <= ContainerFlag;
 
-    /// <summary>Returns the operation that ZooKeeper derives from the flags inside a multi.</summary>
+    /// <summary>
+    /// Returns the effective opcode of a create inside a multi, where ZooKeeper lets the create flags override the opcode that was sent.
+    /// </summary>
     public static OpCode InMulti(OpCode op, int flags) => flags switch
     {
         ContainerFlag => OpCode.CreateContainer,

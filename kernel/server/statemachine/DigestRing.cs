@@ -1,23 +1,26 @@
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>
-/// The digests of recent states, by their applied index. Members compare them (docs/design/consensus.md#contradicting-members).
+/// A ring buffer of recent state digests, keyed by applied log index. Members compare these digests to detect that their states have
+/// diverged (docs/design/consensus.md#contradicting-members).
 /// </summary>
 internal sealed class DigestRing
 {
-    /// <summary>The number of entries between two digests, equal on all members.</summary>
+    /// <summary>
+    /// The number of log entries between two recorded digests. It is the same on all members, so they record digests at the same indexes.
+    /// </summary>
     public const int Interval = 64;
 
     private readonly (LogIndex Index, Digest Digest)[] _digests = new (LogIndex, Digest)[64];
 
     public (LogIndex Index, Digest Digest) Newest { get; private set; }
 
-    /// <summary>Whether to keep the digest of the state after an entry.</summary>
+    /// <summary>Whether the state digest should be recorded after the entry with the given index is applied.</summary>
     public static bool IsSampled(LogIndex index) => index.Value % Interval == 0;
 
     public void Record(LogIndex index, Digest digest) => _digests[Slot(index)] = Newest = (index, digest);
 
-    /// <summary>Finds the digest after an entry, if it is still kept.</summary>
+    /// <summary>Looks up the state digest at the given log index. Returns false if it was never recorded or has been overwritten.</summary>
     public bool TryFind(LogIndex index, out Digest digest)
     {
         var (known, found) = _digests[Slot(index)];

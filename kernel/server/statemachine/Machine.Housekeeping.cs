@@ -2,12 +2,12 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The deletion of empty containers and expired TTL znodes.</summary>
+/// <summary>The part of the state machine that deletes empty containers and expired TTL znodes.</summary>
 internal sealed partial class Machine
 {
     /// <summary>
-    /// Deletes the znode that the container cleaner found, unless it was replaced or has gained data or children since then, or the entry's
-    /// time does not permit it.
+    /// Deletes a container or TTL znode that the leader's container cleaner found unused. The znode is kept if it has since been recreated
+    /// or has gained data or children, or if it is not yet due for deletion at the log entry's timestamp.
     /// </summary>
     private Outcome DeleteUnused(WallTime time, UnusedZnode unused, Changes changes)
     {

@@ -4,10 +4,13 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The membership as part of the state: for snapshots, and in /zookeeper/config for clients.</summary>
+/// <summary>
+/// The part of the state machine that stores the cluster membership, so that snapshots include it and clients can read it from
+/// /zookeeper/config.
+/// </summary>
 /// <remarks>
-/// Consensus uses a membership as soon as it is appended; the state changes when its entry is committed. The machine decides nothing about
-/// it: it stores the leader's <see cref="ReconfigDecision"/>.
+/// Consensus uses a new membership as soon as its entry is appended, whereas the state machine changes only when the entry is committed.
+/// The state machine does not validate the change: it stores the leader's <see cref="ReconfigDecision"/>.
 /// </remarks>
 internal sealed partial class Machine
 {
@@ -19,26 +22,37 @@ internal sealed partial class Machine
     private byte[] _membership = [];
     private Digest _membershipDigest;
 
-    /// <summary>Whether the log has set a membership, in this or an earlier ensemble.</summary>
+    /// <summary>
+    /// Whether a log entry has stored a membership, either in this cluster or in the cluster that the state was copied from.
+    /// </summary>
     public bool HasMembership => _membership.Length > 0;
 
-    /// <summary>Returns the encoded membership that the log of an ensemble has set; empty if there is none.</summary>
+    /// <summary>
+    /// Returns the stored membership, encoded, if it belongs to the cluster with the given id. Otherwise returns an empty span.
+    /// </summary>
     public ReadOnlySpan<byte> MembershipIn(ulong ensemble) =>
         ensemble == Ensemble || ensemble == EnsembleId.ProvisionalOf(Ensemble) ? _membership : [];
 
-    /// <summary>The ensemble whose log has set the membership.</summary>
+    /// <summary>The id of the cluster that the stored membership belongs to.</summary>
     public ulong Ensemble { get; private set; }
 
     /// <summary>
-    /// Returns whether a command is the first membership entry after a takeover, and its digest differs from this member's imported state.
+    /// Returns whether the given command shows that this member imported a different state from ZooKeeper than the leader did. The first
+    /// membership entry after a takeover carries the leader's digest for this comparison.
     /// </summary>
     public bool IsRejectedBy(in Command command) =>
         command is { Kind: CommandKind.Membership, Body.Length: Digest.Bytes } && Digest.Read(command.Body) != ContentDigest;
 
-    /// <summary>The version of the configuration: the zxid of its reconfig, or the zxid of a term with counter 0.</summary>
+    /// <summary>
+    /// The version shown in /zookeeper/config: the zxid of the last reconfig. The initial configuration uses the zxid with counter 0 in the
+    /// term that published it.
+    /// </summary>
     public Zxid ConfigVersion { get; private set; }
 
-    /// <summary>Whether a session's write has the next sequence number.</summary>
+    /// <summary>
+    /// Whether the given write would be executed if it were applied now: it has its session's current attachment and next sequence number,
+    /// and writes have not been stopped.
+    /// </summary>
     public bool IsNextWrite(in Command command)
     {
         var row = Sessions.Find(command.Session);
@@ -59,16 +73,18 @@ internal sealed partial class Machine
     private Outcome SetMembership(WallTime time, in Command command, Changes changes)
     {
         var decided = ReconfigDecision.Read(command.ReconfigDecision);
-        if (command.Op == OpCode.Reconfig)   // a change by the autopilot
+        if (command.Op == OpCode.Reconfig)   // a membership change proposed by the autopilot, not by a client
             Publish(decided.Text, WritesAreStopped ? Zxid : TakeZxid(), time, changes);
         else if (decided.Publishes)
-            Publish(decided.Text, new(Zxid.Epoch, 0), time, changes);   // the initial configuration; a reconfig has a zxid of its own
+            // Publishing the initial configuration consumes no zxid, so its version is the current epoch with counter 0.
+            Publish(decided.Text, new(Zxid.Epoch, 0), time, changes);
         KeepMembership(ConfigVersion, decided.Ensemble, decided.Membership);
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 
     /// <summary>
-    /// Applies a reconfig. The servers delay the reply until the change is complete, but the reply shows the state at this entry.
+    /// Applies a client's reconfig request and encodes the reply. The reply is sent only once the membership change is complete, but it
+    /// shows /zookeeper/config as of this log entry.
     /// </summary>
     private ErrorCode Reconfigure(in RequestContext requester, ReadOnlySpan<byte> decision, Changes changes, JuteWriter reply)
     {
@@ -110,7 +126,10 @@ internal sealed partial class Machine
         _membershipDigest = Digest.Of(_membership, salt: 0x3E3B) + Digest.Of(digested, salt: 0x3E3C);
     }
 
-    /// <summary>Removes the members, from /zookeeper/config too: Curator connects to the servers that it finds there.</summary>
+    /// <summary>
+    /// Clears the stored membership and empties /zookeeper/config. Otherwise Curator clients would read the old cluster's servers from that
+    /// znode and connect to them.
+    /// </summary>
     private void ForgetMembership()
     {
         _membership = [];

@@ -2,12 +2,14 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>Several writes with one zxid, applied completely or not at all.</summary>
+/// <summary>
+/// The part of the state machine that applies multi requests: several writes that share one zxid and take effect atomically.
+/// </summary>
 internal sealed partial class Machine
 {
     /// <summary>
-    /// Performs the operations in order. At the first failure everything is undone and the results are only errors, while the reply header
-    /// still says Ok. A multi that cannot be decoded completely is refused before its first operation.
+    /// Performs the operations of a multi in order. If one fails, all are rolled back and the reply lists an error code for each operation,
+    /// although the reply header still says Ok. A malformed multi is rejected before any operation runs.
     /// </summary>
     private ErrorCode Multi(in RequestContext requester, ReadOnlySpan<byte> body, Changes changes, JuteWriter reply)
     {

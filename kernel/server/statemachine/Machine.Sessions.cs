@@ -2,7 +2,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The creation, attachment and end of sessions.</summary>
+/// <summary>The part of the state machine that creates sessions, attaches them to connections, and closes or expires them.</summary>
 internal sealed partial class Machine
 {
     private Outcome CreateSession(in Command command)
@@ -12,12 +12,14 @@ internal sealed partial class Machine
             return Skipped(status, SessionId.None);
         if (RecordIfExceeded(Sessions.Count + 1L, _limits.Sessions, "quorate.maxSessions"))
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
-        // Imported session ids are not zxids of this cluster, so one may collide with the next zxid. The client then retries.
+        // A new session's id is the next zxid, which may collide with the id of a session imported from ZooKeeper. In that case, reject the
+        // request and consume the zxid. The client retries and gets a different id.
         if (Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
         var request = SessionCommand.Read(command.Body);
         var zxid = TakeZxid();
-        // Zxids are unique, so these ids are too. They leave the top bits free that mark containers and TTL znodes.
+        // Use the zxid as the session id, because zxids are unique. A zxid also never has the high bits that mark an ephemeralOwner as a
+        // container or TTL znode.
         var id = new SessionId(zxid.Value);
         var isInRollbackWindow = (command.ReplicatedSettings & ReplicatedSettings.RollbackWindow) != 0;
         var password = isInRollbackWindow ? ZooKeeperPassword.Of(id) : request.Password;
@@ -72,7 +74,10 @@ internal sealed partial class Machine
         return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, id, 0, default);
     }
 
-    /// <summary>Records how long a session has been silent, or that it no longer is, for later leaders.</summary>
+    /// <summary>
+    /// Records how long a session's client has been silent, or that it has been heard from again. A future leader uses this to continue the
+    /// session's timeout instead of restarting it.
+    /// </summary>
     private Outcome Silence(in Command command)
     {
         var row = Sessions.Find(command.Session);
@@ -81,7 +86,10 @@ internal sealed partial class Machine
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, command.Session, 0, default);
     }
 
-    /// <summary>Records the silence of a session whose expiry is postponed, and counts the postponement for later leaders.</summary>
+    /// <summary>
+    /// Records that the leader has postponed a session's expiry. Stores how long the client has been silent and increments the postponement
+    /// count, so that future leaders know both.
+    /// </summary>
     private Outcome Postpone(in Command command)
     {
         var row = Sessions.Find(command.Session);
@@ -91,7 +99,8 @@ internal sealed partial class Machine
     }
 
     /// <summary>
-    /// Deletes all ephemeral znodes of a session, and then the session. This cannot fail, so it needs no transaction that could be undone.
+    /// Deletes all ephemeral znodes of a session, and then the session. This cannot fail and is never rolled back, so it runs outside a
+    /// tree transaction.
     /// </summary>
     private void EndSession(int row, Zxid zxid, Changes changes)
     {
@@ -103,8 +112,8 @@ internal sealed partial class Machine
     }
 
     /// <summary>
-    /// Advances a session's sequence number and returns null if the entry has the next number. Otherwise returns the outcome with which the
-    /// entry is refused or skipped.
+    /// If the command has its session's next sequence number, advances that number and returns null. Otherwise returns the outcome that
+    /// rejects or skips the command.
     /// </summary>
     /// <remarks>
     /// Refusals because the session has expired or moved take a zxid, like failed writes; skipped entries take none
@@ -131,7 +140,8 @@ internal sealed partial class Machine
         if (command.Attachment < session.Attachment)
             return new(ApplyStatus.Applied, ErrorCode.SessionMoved, TakeZxid(), command.Session, 0, default);
         if (command.Attachment > session.Attachment)
-            // No member proposes such an entry, because members learn of an attachment only when they apply its entry.
+            // This should not happen: a member learns an attachment number only by applying the entry that creates it, so a write cannot
+            // precede that entry in the log.
             return Skipped(ApplyStatus.Gap, command.Session);
         if (command.Sequence != session.NextSequence)
             return Skipped(command.Sequence < session.NextSequence ? ApplyStatus.Duplicate : ApplyStatus.Gap, command.Session);

@@ -3,8 +3,11 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The content of snapshots: counters, members and sessions are written in one step, then the tree in steps.</summary>
-/// <remarks>Every record begins with a tag; those from 0x10 on belong to the tree. All integers are little-endian.</remarks>
+/// <summary>
+/// The part of the state machine that writes and loads snapshots. Counters, member records and sessions are written all at once, and the
+/// tree is then written incrementally.
+/// </summary>
+/// <remarks>Every record begins with a tag byte. Tags of 0x10 and above are tree records. All integers are little-endian.</remarks>
 internal sealed partial class Machine
 {
     private const byte CountersTag = 1, MemberTag = 2, SessionTag = 3, MembershipTag = 4, WritesStoppedTag = 5, TreeTags = 0x10;
@@ -32,7 +35,7 @@ internal sealed partial class Machine
         Tree.BeginSnapshot(sink, overflowBytes);
     }
 
-    /// <summary>Loads a record of a snapshot into an empty machine.</summary>
+    /// <summary>Loads the next snapshot record. The state machine must be empty before the first record.</summary>
     /// <exception cref="InvalidContentException">The record is invalid.</exception>
     public void Load(ReadOnlySpan<byte> record)
     {
@@ -64,7 +67,10 @@ internal sealed partial class Machine
         }
     }
 
-    /// <summary>Sets the position of a state that did not come from a log, such as an imported one.</summary>
+    /// <summary>
+    /// Sets the applied log position and the last zxid directly, for a state that was not built by applying log entries, such as one
+    /// imported from ZooKeeper.
+    /// </summary>
     public void MoveTo(in EntryStamp at, Zxid zxid)
     {
         Invariant.Holds(at.Index > AppliedIndex && zxid >= Zxid);
@@ -74,15 +80,19 @@ internal sealed partial class Machine
         Zxid = zxid;
     }
 
-    /// <summary>Makes the state the initial state of a new ensemble. Removes the previous members and their sequence numbers.</summary>
+    /// <summary>
+    /// Prepares this state to be the initial state of a new cluster. Removes the old cluster's members and their proposal sequence numbers.
+    /// </summary>
     /// <param name="term">The term of the state in the new log.</param>
     /// <param name="continues">
-    /// Whether a session continues, with its whole timeout. Otherwise it ends, and its ephemeral znodes are deleted.
+    /// Returns true for a session that stays open, with its timeout restarted. All other sessions are closed, and their ephemeral znodes
+    /// are deleted.
     /// </param>
     public EndedSessions ResetForNewEnsemble(Term term, Predicate<Session> continues)
     {
         Invariant.Holds(term > AppliedTerm && term > Zxid.Epoch);
-        // The deletions need a zxid that no client has seen, or the child watches of sessions that continue would miss them.
+        // Move to the new term first, so that the ephemerals below are deleted at a zxid that no client has seen. Otherwise the child
+        // watches of surviving sessions would not fire when their clients reconnect.
         AppliedTerm = term;
         AppliedTime = new(0);
         Zxid = new(term, 0);
@@ -92,7 +102,7 @@ internal sealed partial class Machine
         var sessions = Sessions.Count;
         var ephemerals = Tree.EphemeralCount;
         var longest = 0;
-        var changes = new Changes();   // no client watches yet
+        var changes = new Changes();   // discarded, because there are no watches to trigger yet
         for (var row = 0; row < Sessions.Rows; row++)
         {
             var session = Sessions[row];
@@ -146,7 +156,10 @@ internal sealed partial class Machine
         StoreLimits(ReplicatedLimits.Read(record[28..]));
     }
 
-    /// <remarks>Only a postponed session has the last byte. Backups have this layout too, so later versions must still read it.</remarks>
+    /// <remarks>
+    /// The final byte, the postponement count, is written only if it is not zero. Backups use this layout too, so future versions must
+    /// still be able to read it.
+    /// </remarks>
     private static void WriteSession(ISnapshotSink sink, in Session session)
     {
         var isPostponed = session.Postponements > 0;

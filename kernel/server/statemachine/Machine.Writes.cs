@@ -2,21 +2,24 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The writes of clients: create, delete, setData, setACL and check, as single requests and as operations of a multi.</summary>
+/// <summary>
+/// The part of the state machine that applies client writes (create, delete, setData, setACL and check), alone or inside a multi.
+/// </summary>
 /// <remarks>
-/// Clients can observe the order of the checks through the error codes, so it matches ZooKeeper's (docs/semantics.md#order-of-checks).
+/// Requests are validated in the same order as in ZooKeeper, because the order determines which error code a client sees
+/// (docs/semantics.md#order-of-checks).
 /// </remarks>
 internal sealed partial class Machine
 {
     /// <summary>
-    /// The limit on how much expanding auth entries may grow the ACLs of one multi, in bytes. Each auth entry expands to all the client's
-    /// identities, so a request could otherwise grow a thousandfold.
+    /// The maximum number of bytes that ACL entries with the "auth" scheme may add to one multi. Each such entry expands to all of the
+    /// client's identities, so without a limit a request could grow a thousandfold.
     /// </summary>
     internal const int ExpansionBytesMax = 4 << 20;
 
-    private readonly Arena _acl = new(256);      // the ACL of the current operation, as it is stored
-    private readonly Arena _path = new(256);     // final paths of sequential creates
-    private long _expansion;                     // the bytes that auth entries have added to the ACLs of the current write
+    private readonly Arena _acl = new(256);      // the ACL of the current operation, converted to its stored form
+    private readonly Arena _path = new(256);     // the path of a sequential create, including its numeric suffix
+    private long _expansion;                     // bytes added to the current write's ACLs by expanding "auth" entries
 
     /// <summary>The client, zxid, time and settings of a write.</summary>
     private readonly ref struct RequestContext
@@ -69,7 +72,7 @@ internal sealed partial class Machine
         return error;
     }
 
-    /// <summary>Performs an operation on the state that the earlier operations have left.</summary>
+    /// <summary>Performs one write operation. Inside a multi, it sees the changes made by the preceding operations.</summary>
     private ErrorCode Perform(
         in RequestContext requester, OpCode op, scoped ref JuteReader reader, Changes changes, JuteWriter reply) => op switch
         {
@@ -123,7 +126,7 @@ internal sealed partial class Machine
         return ErrorCode.Ok;
     }
 
-    /// <summary>Writes the result of a create: the path, and for all operations except create also the Stat.</summary>
+    /// <summary>Writes the reply to a create: the new path, followed by the Stat for create2, createContainer and createTTL.</summary>
     private void ReplyCreated(in RequestContext requester, OpCode op, int slot, JuteWriter reply)
     {
         var withStat = op != OpCode.Create;
@@ -135,11 +138,13 @@ internal sealed partial class Machine
     }
 
     /// <summary>
-    /// Returns whether the limits and quotas permit a new znode. A limit that refuses it is recorded in <see cref="Exceeded"/>.
+    /// Returns whether the limits and quotas allow the given znode to be created. If a limit would be exceeded, it is recorded in
+    /// <see cref="Exceeded"/>.
     /// </summary>
     private bool CheckLimits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, long owner)
     {
-        var mayBeTooDeep = path.Length > 2 * _limits.PathDepth;   // each level takes at least two bytes
+        // Each path level takes at least two bytes, so a short path cannot be too deep and its slashes need not be counted.
+        var mayBeTooDeep = path.Length > 2 * _limits.PathDepth;
         if (mayBeTooDeep && RecordIfExceeded(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
             return false;
         var bytes = path.Length + dataLength;
@@ -156,8 +161,8 @@ internal sealed partial class Machine
     }
 
     /// <summary>
-    /// Returns how much of the reserve a znode with this owner and size may use. The reserve keeps elections and service registration
-    /// working when the tree is full.
+    /// Returns how much of the reserve (the capacity withheld from ordinary writes) a znode with the given owner and size may use. The
+    /// reserve keeps clients' leader elections and service registrations working when the tree is full.
     /// </summary>
     private ReserveAccess ReserveAccessOf(long owner, int bytes, int newZnodes)
     {
@@ -171,7 +176,8 @@ internal sealed partial class Machine
     }
 
     /// <summary>
-    /// Returns whether the tree may grow by these amounts. A limit that refuses them is recorded in <see cref="Exceeded"/>.
+    /// Returns whether the tree may grow by the given amounts. If not, the limit that would be exceeded is recorded in
+    /// <see cref="Exceeded"/>.
     /// </summary>
     private bool CheckRoom(int znodes, int dataBytes, int aclBytes, ReserveAccess access)
     {
@@ -197,7 +203,10 @@ internal sealed partial class Machine
         return error == ErrorCode.Ok;
     }
 
-    /// <summary>Returns the bytes that the ACL of the current operation adds. A list that another znode has takes no space.</summary>
+    /// <summary>
+    /// Returns how many bytes it takes to store the current operation's ACL. Identical ACLs are shared, so one that is already stored takes
+    /// none.
+    /// </summary>
     private int NewAclBytes() => _acl.Written.SequenceEqual(AclList.Open) || Tree.Acls.Has(_acl.Written) ? 0 : _acl.Length;
 
     private ReadOnlySpan<byte> AppendSequenceNumber(ReadOnlySpan<byte> prefix, int number)
@@ -315,8 +324,9 @@ internal sealed partial class Machine
     }
 
     /// <summary>
-    /// Whether only the super user has a permission, because the root is closed. The ACLs in /zookeeper do not count then: every client
-    /// could set them before the root was closed.
+    /// Whether the <c>ClosedRoot</c> setting reserves the given permission on the znode for the super user. This covers the root while its
+    /// ACL is open to all, and all writes in /zookeeper. The ACLs in /zookeeper cannot be trusted, because any client could have changed
+    /// them before the setting was enabled.
     /// </summary>
     private bool IsForSuperUser(in RequestContext requester, int slot, Permissions permission)
     {

@@ -8,9 +8,9 @@ namespace Quorate.Kernel.StateMachine;
 /// (docs/design.md#settings-in-the-log).
 /// </summary>
 /// <remarks>
-/// An entry is applied only if it has the next sequence number: of the session's attachment for clients' writes, of the incarnation for a
-/// member's own proposals (docs/design.md#the-apply-rule). This comparison gives sessions all their guarantees: FIFO order, execution at
-/// most once, and refusal after a move.
+/// An entry is applied only if it has the next expected sequence number. Client writes are numbered per session attachment, and a member's
+/// own proposals per incarnation (docs/design.md#the-apply-rule). This check provides the session guarantees: FIFO order, at-most-once
+/// execution, and rejection of writes from a session's previous connection.
 /// </remarks>
 internal sealed partial class Machine
 {
@@ -31,10 +31,10 @@ internal sealed partial class Machine
     /// <summary>The ACL checker used when applying entries.</summary>
     public Access Access { get; } = new();
 
-    /// <summary>The work of the entries and snapshots so far, in bytes touched.</summary>
+    /// <summary>The total cost of applying entries and taking snapshots so far, measured in bytes touched.</summary>
     public long Work => Tree.Work.Bytes + Access.Work.Bytes + Sessions.Visits * WorkMeter.ItemBytes;
 
-    /// <summary>The last zxid taken, which reply headers carry.</summary>
+    /// <summary>The most recently assigned zxid. It is sent to clients in reply headers.</summary>
     public Zxid Zxid { get; private set; }
 
     public LogIndex AppliedIndex { get; private set; }
@@ -45,7 +45,10 @@ internal sealed partial class Machine
 
     public ReplicatedLimits Limits => _limits;
 
-    /// <summary>The limit that the last applied entry exceeded; default if none. No later entry depends on it.</summary>
+    /// <summary>
+    /// The limit that the last applied entry exceeded; default if none. It is only for reporting, and does not affect how later entries are
+    /// applied.
+    /// </summary>
     public ExceededLimit Exceeded { get; private set; }
 
     /// <summary>Whether an operator has permanently stopped all changes to znodes and sessions.</summary>
@@ -63,7 +66,10 @@ internal sealed partial class Machine
         }
     }
 
-    /// <summary>The digest of the znodes and sessions. The entries with which a leader begins its term do not change it.</summary>
+    /// <summary>
+    /// The digest of only the znodes and sessions. Unlike the full digest, it is not changed by the entries that a new leader appends at
+    /// the start of its term.
+    /// </summary>
     public Digest ContentDigest => Tree.Digest + Sessions.Digest;
 
     /// <inheritdoc cref="ProposalSequences.LastStartOf"/>

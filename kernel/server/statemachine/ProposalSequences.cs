@@ -1,8 +1,9 @@
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>
-/// The next sequence number of each member's own proposals (docs/design/proposals.md#member-proposals). A member's proposals to create and
-/// attach sessions may reach the log twice when the leader changes. The second copy has an old number and is skipped.
+/// Tracks the next expected sequence number of each member's proposals to create and attach sessions
+/// (docs/design/proposals.md#member-proposals). Such a proposal may reach the log twice when the leader changes. The second copy is
+/// skipped, because its number has already been used.
 /// </summary>
 internal sealed partial class ProposalSequences
 {
@@ -12,7 +13,9 @@ internal sealed partial class ProposalSequences
 
     public Digest Digest { get; private set; }
 
-    /// <summary>Checks a number, and advances the sequence if it is the next one.</summary>
+    /// <summary>
+    /// Compares a proposal's sequence number with the one expected from the given member, and advances the expected number if they match.
+    /// </summary>
     public ApplyStatus AdvanceIfNext(ServerId member, Incarnation incarnation, ulong number)
     {
         var (known, next) = _members[member.Value];
@@ -26,7 +29,10 @@ internal sealed partial class ProposalSequences
         return ApplyStatus.Applied;
     }
 
-    /// <summary>Returns the highest start count with which a member has proposed anything from this disk; 0 if there is none.</summary>
+    /// <summary>
+    /// Returns the start count of the member's latest incarnation that has had a proposal applied. Returns 0 if there is none, or if that
+    /// incarnation had a different disk id.
+    /// </summary>
     public uint LastStartOf(ServerId member, ulong diskId)
     {
         var known = _members[member.Value].Incarnation;
@@ -46,8 +52,8 @@ internal sealed partial class ProposalSequences
     }
 
     /// <summary>
-    /// Writes the record of the first member at or after <paramref name="member"/> that has proposed anything. Returns the id at which the
-    /// next call continues.
+    /// Writes the snapshot record of the next member that has made a proposal, searching upward from the id <paramref name="member"/>.
+    /// Returns the id to pass to the next call.
     /// </summary>
     public int WriteNext(int member, Span<byte> record)
     {

@@ -3,8 +3,8 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>
-/// The authenticated identities of a connection, with an index, so that each entry of a list is matched without comparing it with every
-/// identity.
+/// The authenticated identities of a connection. They are indexed by hash, so that an ACL entry can be matched without comparing it with
+/// every identity.
 /// </summary>
 internal sealed class ProvenIdentities
 {
@@ -12,13 +12,14 @@ internal sealed class ProvenIdentities
     private readonly List<IpAddress> _addresses = [];
     private ulong _hashKey;
     private bool _areForAnySasl;
-    private int _mask = 3;              // only as many slots are used and cleared as the current identities need
-    private int[] _places = new int[4];   // offset of an identity + 1; 0 if empty
+    // Limits the hash table to the slots that the current identities need, so that clearing it stays cheap after the array has grown.
+    private int _mask = 3;
+    private int[] _places = new int[4];   // hash table: an identity's offset in _identities plus 1, or 0 if empty
 
-    /// <summary>The sasl identity that matches every sasl entry, as in ZooKeeper.</summary>
+    /// <summary>The SASL user name that matches every ACL entry with the sasl scheme, as in ZooKeeper.</summary>
     private static ReadOnlySpan<byte> SaslAdministrator => "super"u8;
 
-    /// <summary>Whether the identities include the super user, for whom lists do not apply.</summary>
+    /// <summary>Whether the identities include the super user, who bypasses all ACLs.</summary>
     public bool IsSuper { get; private set; }
 
     public int Count { get; private set; }
@@ -26,12 +27,12 @@ internal sealed class ProvenIdentities
     /// <summary>The size of the encoded identities, in bytes.</summary>
     public int Length => _identities.Length;
 
-    /// <summary>Whether these are the current identities.</summary>
+    /// <summary>Whether the given encoded identities equal the ones that this object holds.</summary>
     public bool Are(ReadOnlySpan<byte> identities) => _identities.Written.SequenceEqual(identities);
 
     /// <summary>Replaces the identities.</summary>
     /// <param name="identities">The identities of the connection, as encoded by <see cref="Identities"/>.</param>
-    /// <param name="hashKey">A number that clients do not know, so that they cannot construct identities that collide.</param>
+    /// <param name="hashKey">A secret hash seed, so that clients cannot construct identities whose hashes collide.</param>
     public void Set(ReadOnlySpan<byte> identities, ulong hashKey)
     {
         _hashKey = hashKey;
@@ -64,7 +65,7 @@ internal sealed class ProvenIdentities
         }
     }
 
-    /// <summary>Whether an entry of a list matches any of the identities.</summary>
+    /// <summary>Whether the given ACL entry matches any of the connection's identities.</summary>
     public bool AreNamedBy(in AclEntry entry)
     {
         if (entry.Scheme.SequenceEqual(Schemes.Ip))
@@ -72,7 +73,10 @@ internal sealed class ProvenIdentities
         return PlaceOf(entry.Scheme, entry.Id) != 0 || (_areForAnySasl && entry.Scheme.SequenceEqual(Schemes.Sasl));
     }
 
-    /// <summary>Returns the permissions that a long list grants to any of the identities.</summary>
+    /// <summary>
+    /// Returns the permissions that a long ACL grants to the connection's identities, using the ACL's index instead of scanning its
+    /// entries.
+    /// </summary>
     public Permissions PermissionsIn(AclIndex index, ReadOnlySpan<byte> list)
     {
         var granted = index.ForAnyone | (_areForAnySasl ? index.ForAnySasl : Permissions.None);
@@ -84,7 +88,7 @@ internal sealed class ProvenIdentities
         return granted;
     }
 
-    /// <summary>The number of entries that <see cref="PermissionsIn"/> compares.</summary>
+    /// <summary>The number of lookups that <see cref="PermissionsIn"/> makes in the given ACL index, as a measure of its cost.</summary>
     public int ComparisonsWith(AclIndex index) => Count + _addresses.Count * index.Prefixes;
 
     private bool HasAddressIn(ReadOnlySpan<byte> id)
@@ -97,7 +101,7 @@ internal sealed class ProvenIdentities
         return false;
     }
 
-    /// <summary>Finds the slot of an identity in the index, or the empty slot for it.</summary>
+    /// <summary>Returns the hash table slot that holds the given identity, or the empty slot where it would be inserted.</summary>
     private ref int PlaceOf(ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id)
     {
         for (var place = (int)Hash64.Bytes(id, _hashKey); ; place++)
@@ -111,7 +115,7 @@ internal sealed class ProvenIdentities
         }
     }
 
-    /// <summary>Removes the zone of a link-local address such as fe80::1%eth0, because lists do not contain zones.</summary>
+    /// <summary>Removes the zone from a link-local address such as fe80::1%eth0, because addresses in ACLs have no zone.</summary>
     private static ReadOnlySpan<byte> WithoutZone(ReadOnlySpan<byte> address)
     {
         var zone = address.IndexOf((byte)'%');

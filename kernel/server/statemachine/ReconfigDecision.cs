@@ -1,14 +1,14 @@
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>
-/// The leader's decision on the membership, made when it appended the entry. It depends on the linked members and on settings, which the
-/// machine must not know (docs/design.md#settings-in-the-log). It is an error, or the new membership and the text of the configuration.
+/// The result of a membership change, as decided by the leader when it appended the entry: either an error, or the new membership and the
+/// text for /zookeeper/config. It is stored in the entry because it depends on the leader's connections and settings, which the
+/// deterministic state machine must not read (docs/design.md#settings-in-the-log).
 /// </summary>
 /// <remarks>
-/// The decision contains the id of its ensemble, because a state may become the initial state of another one (restored from a backup),
-/// where the membership is not valid.
+/// The decision includes the cluster id, because a backup may be restored into another cluster, where the membership is not valid.
 /// <para>
-/// Encoded, little-endian: error (4), ensemble (8), length of the text (4; −1 for none), the text, the membership in consensus's encoding.
+/// Little-endian layout, with sizes in bytes: error (4), cluster id (8), text length (4; −1 for none), text, encoded membership.
 /// </para>
 /// </remarks>
 internal readonly ref struct ReconfigDecision
@@ -17,13 +17,13 @@ internal readonly ref struct ReconfigDecision
 
     public required ErrorCode Error { get; init; }
 
-    /// <summary>The ensemble that has this membership.</summary>
+    /// <summary>The id of the cluster that the membership belongs to.</summary>
     public ulong Ensemble { get; init; }
 
-    /// <summary>Whether the configuration changes to <see cref="Text"/>.</summary>
+    /// <summary>Whether applying the decision writes <see cref="Text"/> to /zookeeper/config.</summary>
     public bool Publishes { get; init; }
 
-    /// <summary>The lines of the configuration, without its version.</summary>
+    /// <summary>The text for /zookeeper/config, without the final "version=" line.</summary>
     public ReadOnlySpan<byte> Text { get; init; }
 
     /// <summary>The encoded membership; empty if it does not change.</summary>
@@ -40,12 +40,18 @@ internal readonly ref struct ReconfigDecision
         return bytes;
     }
 
-    /// <summary>Whether bytes from another member have the layout of a decision. The membership in it is not checked.</summary>
+    /// <summary>
+    /// Whether the given bytes, received from another member, are long enough to be decoded as a decision. The encoded membership is not
+    /// validated.
+    /// </summary>
     public static bool IsWhole(ReadOnlySpan<byte> bytes) =>
         bytes.Length >= HeaderLength
         && BinaryPrimitives.ReadInt32LittleEndian(bytes[(sizeof(int) + sizeof(ulong))..]) <= bytes.Length - HeaderLength;
 
-    /// <summary>Decodes a decision written by <see cref="Encode"/>. The bytes come from a record whose checksum was right.</summary>
+    /// <summary>
+    /// Decodes a decision written by <see cref="Encode"/>. It does no validation, because the bytes come from a record whose checksum has
+    /// been verified.
+    /// </summary>
     public static ReconfigDecision Read(ReadOnlySpan<byte> bytes)
     {
         var text = BinaryPrimitives.ReadInt32LittleEndian(bytes[(sizeof(int) + sizeof(ulong))..]);

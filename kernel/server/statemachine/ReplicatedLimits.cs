@@ -1,15 +1,15 @@
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>
-/// The limits that can change the outcome of an entry. They are set through the log, so that they are equal on all members
-/// (docs/design.md#settings-in-the-log).
+/// The limits that determine whether a log entry succeeds or fails when it is applied. They are replicated through the log, so that all
+/// members reach the same result (docs/design.md#settings-in-the-log).
 /// </summary>
 internal readonly record struct ReplicatedLimits(int Sessions, int EphemeralsPerSession, int Znodes, int MultiOperations, long DataBytes,
     int PathDepth, int AclEntries, long StateBytes, int BytesPerAcl)
 {
     public const int Length = 44;
 
-    /// <summary>Takes the replicated limits from a server's limits.</summary>
+    /// <summary>Extracts the replicated subset of a server's configured limits.</summary>
     public static ReplicatedLimits Of(Limits limits) =>
         new(limits.Sessions, limits.EphemeralsPerSession, limits.Znodes, limits.MultiOperations, limits.DataBytes,
             limits.PathDepth, limits.AclEntries, limits.StateBytes, limits.BytesPerAcl);

@@ -2,7 +2,9 @@ namespace Quorate.Kernel.StateMachine;
 
 internal sealed partial class Sessions
 {
-    /// <summary>Returns a row without counting a visit.</summary>
+    /// <summary>
+    /// Returns the session in the given row without incrementing <c>Visits</c>, so that invariant checks do not count as work.
+    /// </summary>
     public ref readonly Session Peek(int row) => ref _rows[row];
 
     public void CheckInvariants()

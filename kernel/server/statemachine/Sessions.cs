@@ -1,36 +1,43 @@
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>A replicated session. Its last touch is not replicated: only the leader decides whether a session has expired.</summary>
+/// <summary>
+/// The replicated state of a session. The time at which its client was last heard from is not replicated, because only the leader decides
+/// whether a session has expired.
+/// </summary>
 internal struct Session
 {
     public SessionId Id;
     public int TimeoutMilliseconds;
     /// <summary>
-    /// The longest timeout that the client may assume, in milliseconds. It is longer than the negotiated timeout after an attach that
-    /// shortened it, until the first write on that attachment shows that the client knows the new timeout
-    /// (docs/design/sessions.md#shorter-timeouts).
+    /// The longest session timeout that the client may still be relying on, in milliseconds. If a reconnect negotiates a shorter timeout,
+    /// the client may miss the reply. So the old value is kept here until a write on the new connection proves that the client knows the
+    /// new timeout (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public int OwnerTimeoutMilliseconds;
     /// <summary>
-    /// The session's silence in the log, in milliseconds; 0 for none. A new leader subtracts it from the time until the session expires
-    /// (docs/design.md#silence-in-the-log).
+    /// How long the client has been silent according to the log, in milliseconds; 0 if no silence is recorded. A new leader subtracts this
+    /// from the time until the session expires (docs/design.md#silence-in-the-log).
     /// </summary>
     public int SilentMilliseconds;
-    /// <summary>The number of times that the session was attached to a connection. Writes of an older attachment are refused.</summary>
+    /// <summary>
+    /// The number of times that the session has been attached to a connection. Each write carries this number, so that writes from a
+    /// previous connection can be rejected.
+    /// </summary>
     public uint Attachment;
     /// <summary>
-    /// How often leaders have postponed the expiry during the current silence (docs/design/sessions.md#postponed-expiry).
+    /// How many times leaders have postponed the session's expiry since its client was last heard from
+    /// (docs/design/sessions.md#postponed-expiry).
     /// </summary>
     public byte Postponements;
-    /// <summary>The number that the next write of the attachment must have.</summary>
+    /// <summary>The sequence number expected of the session's next write. It restarts at 1 on each new connection.</summary>
     public ulong NextSequence;
-    /// <summary>The 16 bytes that a client needs to attach the session again.</summary>
+    /// <summary>The 16-byte password that a client must present to reconnect to the session.</summary>
     public UInt128 Password;
 
     /// <summary>Whether the password is the one that ZooKeeper derives from the session id, which anybody can compute.</summary>
     public readonly bool HasZooKeeperPassword => Password == ZooKeeperPassword.Of(Id);
 
-    /// <summary>Creates a session on its first attachment.</summary>
+    /// <summary>Creates a session that is attached to its first connection and has made no writes.</summary>
     public static Session New(SessionId id, int timeoutMilliseconds, UInt128 password) => new()
     {
         Id = id,
@@ -42,7 +49,10 @@ internal struct Session
     };
 }
 
-/// <summary>The sessions that an initial state leaves out: their number, their ephemerals, and the longest timeout among them.</summary>
+/// <summary>
+/// Summarizes the sessions that were closed when a state was copied into a new cluster: how many there were, how many ephemerals they
+/// owned, and their longest timeout.
+/// </summary>
 internal readonly record struct EndedSessions(int Count, int Ephemerals, int LongestTimeoutMilliseconds);
 
 /// <summary>
@@ -60,7 +70,9 @@ internal sealed partial class Sessions
 
     public int Count => _used - _freeCount;
 
-    /// <summary>The number of open sessions that have ZooKeeper's password.</summary>
+    /// <summary>
+    /// The number of open sessions whose password is derived from the session id, as in ZooKeeper, and can therefore be guessed.
+    /// </summary>
     public int Guessable { get; private set; }
 
     /// <summary>The highest row ever used, plus 1.</summary>
@@ -71,7 +83,7 @@ internal sealed partial class Sessions
     /// <summary>The number of row accesses, for <see cref="Server.Work"/>.</summary>
     public long Visits { get; private set; }
 
-    /// <summary>The session in a row; its id is none if the row is free.</summary>
+    /// <summary>The session in the given row. For an unused row, its id is <c>SessionId.None</c>.</summary>
     public ref readonly Session this[int row]
     {
         get
@@ -95,7 +107,7 @@ internal sealed partial class Sessions
         }
     }
 
-    /// <summary>Adds a session with a new id.</summary>
+    /// <summary>Adds a session, whose id must not be in use, and returns its row.</summary>
     public int Open(in Session session)
     {
         Invariant.Holds(session.Id != SessionId.None && Find(session.Id) == None);
@@ -118,8 +130,8 @@ internal sealed partial class Sessions
     }
 
     /// <summary>
-    /// Advances the sequence number of a session after a write. The client sent the write on the current attachment, so it knows the
-    /// current timeout.
+    /// Advances a session's sequence number after a write. The write also proves that the client knows the timeout negotiated on its
+    /// current connection, so any longer previous timeout is dropped.
     /// </summary>
     public void Advance(int row)
     {
@@ -141,7 +153,9 @@ internal sealed partial class Sessions
         Digest += Contribution(session);
     }
 
-    /// <summary>Ends the silence of a session, because an entry shows that its client was active.</summary>
+    /// <summary>
+    /// Resets the time for which a session is recorded as silent. Called when a log entry shows that its client was active.
+    /// </summary>
     public void EndSilence(int row)
     {
         if (_rows[row].SilentMilliseconds > 0)
@@ -196,7 +210,8 @@ internal sealed partial class Sessions
         var hole = Home(id);
         while (_rows[_index[hole] - 1].Id != id)
             hole = (hole + 1) & (_index.Length - 1);
-        // Close the gap: move back every later entry of the run whose home slot is not after the gap.
+        // Backward-shift deletion: lookups stop at an empty slot, so fill the hole with each following entry whose probe sequence passes
+        // through it.
         for (var probe = (hole + 1) & (_index.Length - 1); _index[probe] != 0; probe = (probe + 1) & (_index.Length - 1))
         {
             var home = Home(_rows[_index[probe] - 1].Id);

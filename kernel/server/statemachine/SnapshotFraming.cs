@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The header and trailer of the machine's snapshots: the chain value of its position, and the digest of its state.</summary>
+/// <summary>
+/// Encodes the header and trailer of a state machine snapshot. The header holds the log's chained checksum at the snapshot's last entry,
+/// and the trailer holds the state digest.
+/// </summary>
 internal static class SnapshotFraming
 {
     public const int HeaderLength = sizeof(ulong), TrailerLength = 16;

@@ -2,17 +2,21 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The check of a state that comes from outside, by a restore or an import (docs/design/storage.md#invalid-content).</summary>
+/// <summary>
+/// Validates a state that was restored from a backup or imported from ZooKeeper, and so cannot be trusted to be consistent
+/// (docs/design/storage.md#invalid-content).
+/// </summary>
 internal static class StateAudit
 {
     /// <summary>
-    /// The most by which an ordinal may exceed the last zxid. Ordinals begin at 0 or at a czxid, and grow by one for each create. The bound
-    /// moves with the zxid, so a state that has passed the audit also passes it after further writes.
+    /// How far a znode's ordinal (its creation order among its siblings) may exceed the last zxid, so that ordinals cannot overflow.
+    /// Ordinals start at 0 or at a czxid, and grow by one per create. The bound is relative to the zxid, so a state that passes the audit
+    /// still passes it after further writes.
     /// </summary>
     private const long OrdinalLeadMax = 1L << 56;
 
-    /// <summary>Returns the flaw of a state, or null. It visits each znode.</summary>
-    /// <param name="machine">The state, outside of a transaction.</param>
+    /// <summary>Describes the first inconsistency in the given state, or returns null if there is none. Visits every znode.</summary>
+    /// <param name="machine">The state machine to check. It must have no open transaction.</param>
     /// <param name="last">The zxid of its last transaction.</param>
     public static string? FlawOf(Machine machine, Zxid last)
     {

@@ -2,32 +2,43 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>How much of the reserve of a limit a write may use.</summary>
+/// <summary>
+/// How much of a limit's reserve a write may use. The reserve is the capacity that is withheld from ordinary writes, so that small
+/// ephemerals can still be created in a full tree.
+/// </summary>
 internal enum ReserveAccess : byte
 {
     None,
-    /// <summary>For containers, so that leaked containers cannot use up the reserve that ephemerals need.</summary>
+    /// <summary>
+    /// Half of the reserve. Containers get only this much, so that leaked containers cannot use up the capacity that ephemerals need.
+    /// </summary>
     Half,
     Whole,
 }
 
 /// <summary>
-/// Defines how a tree is charged against <see cref="Limits.StateBytes"/>, and the reserve of each limit (docs/design/limits.md#memory).
+/// Defines how many bytes a tree counts toward <see cref="Limits.StateBytes"/>, and how much of each limit is reserved for small ephemerals
+/// and containers (docs/design/limits.md#memory).
 /// </summary>
-/// <remarks>These numbers decide the outcome of entries. Changing any of them is a format change.</remarks>
+/// <remarks>
+/// These constants determine whether a log entry succeeds, so all members must agree on them. Changing one requires a new format version.
+/// </remarks>
 internal static class StateBudget
 {
     /// <summary>The bytes charged per znode, in addition to its path and data.</summary>
     public const int ZnodeBytes = 160;
 
-    /// <summary>The bytes charged per ACL byte. A long ACL has an index several times its own size.</summary>
+    /// <summary>
+    /// Each ACL byte counts as this many bytes of state, because a long ACL also needs a lookup index several times its own size.
+    /// </summary>
     public const int AclFactor = 6;
 
-    /// <summary>The maximum size (path, data and new ACL) of a znode that may use the reserve.</summary>
+    /// <summary>The maximum size (path, data and new ACL) of a znode that may use the reserved capacity of a full tree.</summary>
     public const int SmallZnodeBytes = 4096;
 
     /// <summary>
-    /// A session may use the reserve only up to this many ephemerals. One with more may be the leak that filled the tree.
+    /// A session may use the reserved capacity of a full tree only while it owns at most this many ephemerals. A session with more may be
+    /// leaking them, and would exhaust the reserve too.
     /// </summary>
     public const int FewEphemerals = 64;
 
@@ -37,7 +48,9 @@ internal static class StateBudget
 
     public static long BytesOf(long znodes, long dataBytes, long aclBytes) => ZnodeBytes * znodes + dataBytes + AclFactor * aclBytes;
 
-    /// <summary>Returns how much of a limit a write with this reserve access may use.</summary>
+    /// <summary>
+    /// Returns the effective limit for a write: the given limit, minus the part of its reserve that the write may not use.
+    /// </summary>
     public static long Usable(long limit, ReserveAccess access = ReserveAccess.None) => access switch
     {
         ReserveAccess.None => limit - limit / ReserveParts,

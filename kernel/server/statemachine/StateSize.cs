@@ -1,7 +1,8 @@
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>
-/// The size of a state in the units of its limits. The type also describes the limits themselves, with 0 for an unknown limit.
+/// The size of the replicated state, in each of the four quantities that have a limit. The same type also holds the limits themselves,
+/// where 0 means unknown.
 /// </summary>
 internal readonly record struct StateSize(long Znodes, long Sessions, long DataBytes, long StateBytes)
 {
@@ -10,7 +11,7 @@ internal readonly record struct StateSize(long Znodes, long Sessions, long DataB
 
     public static StateSize Of(in ReplicatedLimits limits) => new(limits.Znodes, limits.Sessions, limits.DataBytes, limits.StateBytes);
 
-    /// <summary>Returns the use of each known limit by this state.</summary>
+    /// <summary>Pairs each of the given limits with the current usage. Unknown limits (0) are omitted.</summary>
     public List<LimitUse> Against(StateSize limits) => new List<LimitUse>
     {
         new("quorate.maxZnodes", Znodes, limits.Znodes, StateBudget.Usable(limits.Znodes)),
@@ -19,9 +20,13 @@ internal readonly record struct StateSize(long Znodes, long Sessions, long DataB
         new("quorate.maxStateBytes", StateBytes, limits.StateBytes, StateBudget.Usable(limits.StateBytes)),
     }.FindAll(static use => use.Limit > 0);
 
-    /// <summary>Returns the limits of which this state uses 99 %, not counting their reserves.</summary>
+    /// <summary>
+    /// Returns the limits that are effectively reached: usage is at least 99 % of the capacity available to ordinary writes.
+    /// </summary>
     public List<LimitUse> Reached(StateSize limits) => Against(limits).FindAll(static use => use.Used >= use.Usable - use.Usable / 100);
 }
 
-/// <summary>A limit with its configuration key, its current usage, and the amount that is usable without the reserve.</summary>
+/// <summary>
+/// A limit with its configuration key, its current usage, and the amount available to ordinary writes, which excludes the reserve.
+/// </summary>
 internal readonly record struct LimitUse(string Key, long Used, long Limit, long Usable);

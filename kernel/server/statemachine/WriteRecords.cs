@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The faults of an operation that make the whole multi malformed.</summary>
+/// <summary>The ways in which one operation can make a whole multi request malformed.</summary>
 internal enum OperationFault : byte
 {
     /// <summary>No fault.</summary>
@@ -13,14 +13,14 @@ internal enum OperationFault : byte
     NullAcl,
 }
 
-/// <summary>The checks of write records: which are malformed (docs/protocol.md#malformed-multis), and which take a zxid.</summary>
+/// <summary>Determines whether a write request is malformed (docs/protocol.md#malformed-multis), and whether it consumes a zxid.</summary>
 /// <remarks>
-/// As in ZooKeeper 3.9, a malformed write takes no zxid, so the member that receives it refuses it. A malformed multi takes a zxid and
-/// therefore goes through the log, unless the fault is a null ACL.
+/// As in ZooKeeper 3.9, a malformed single write consumes no zxid, so the receiving member rejects it locally. A malformed multi does
+/// consume a zxid and therefore goes through the log, unless its defect is a null ACL.
 /// </remarks>
 internal static class WriteRecords
 {
-    /// <summary>Whether a write takes a zxid, even if it fails.</summary>
+    /// <summary>Whether the given write request consumes a zxid, and so must go through the log even if it is going to fail.</summary>
     public static bool TakesZxid(OpCode op, ReadOnlySpan<byte> record)
     {
         var reader = new JuteReader(record);
@@ -44,7 +44,10 @@ internal static class WriteRecords
         return !reader.Failed;
     }
 
-    /// <summary>Finds the first fault of a multi, or the number of its operations if there is none.</summary>
+    /// <summary>
+    /// Validates a multi request and returns its first defect. If it is well formed, <paramref name="operations"/> is the number of its
+    /// operations.
+    /// </summary>
     public static OperationFault ValidateMulti(ReadOnlySpan<byte> record, out int operations)
     {
         var reader = new JuteReader(record);
@@ -61,7 +64,7 @@ internal static class WriteRecords
         }
     }
 
-    /// <summary>Reads past an operation of a multi, and returns its fault.</summary>
+    /// <summary>Advances the reader past one operation of a multi. Returns why the operation is malformed, or <c>None</c>.</summary>
     public static OperationFault Skip(OpCode op, scoped ref JuteReader reader)
     {
         if (!Operations.Of(op).IsInMulti)

@@ -11,7 +11,7 @@ internal static class ZooKeeperPassword
     private const ulong Increment = 0xB;
     private const ulong Mask = (1UL << 48) - 1;
 
-    /// <summary>Returns the 16 bytes that ZooKeeper's client sends for <paramref name="session"/>, as a big-endian number.</summary>
+    /// <summary>Returns the 16-byte password that ZooKeeper assigns to <paramref name="session"/>, as a big-endian number.</summary>
     public static UInt128 Of(SessionId session)
     {
         var password = UInt128.Zero;

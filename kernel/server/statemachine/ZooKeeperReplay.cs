@@ -11,7 +11,7 @@ namespace Quorate.Kernel.StateMachine;
 /// how a state was reached: a znode's ordinal is its czxid, quotas are recounted, and /zookeeper/config, which each server sets itself, is
 /// left out.</para>
 /// </remarks>
-/// <param name="machine">The state; null to read the transaction only.</param>
+/// <param name="machine">The state machine to update; null to only check that a transaction can be parsed.</param>
 /// <param name="contribution">Returns a znode's contribution to <see cref="Digest"/>; null for no digest.</param>
 internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contribution = null)
 {
@@ -26,21 +26,24 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     public ulong Digest { get; private set; }
 
     /// <summary>
-    /// Whether an ephemeral of an unknown session is left out. An import deletes such ephemerals when it ends, and each member stops its
-    /// import at a different transaction.
+    /// Whether to discard a newly created ephemeral whose session is unknown. The initial import deletes such orphans when it finishes, and
+    /// each member finishes at a different transaction. Later transactions must discard them too, or the members' states would diverge.
     /// </summary>
     public bool OmitsOrphans { get; init; }
 
-    /// <summary>Whether bytes are a transaction of a known type: its header, its record, and possibly a digest.</summary>
+    /// <summary>
+    /// Whether the given bytes parse as a ZooKeeper transaction of a known type: a header, a record, and an optional digest.
+    /// </summary>
     public static bool CanApply(ReadOnlySpan<byte> transaction) => new ZooKeeperReplay(null).TryApply(transaction, out _);
 
     /// <summary>
-    /// Whether a session id is also the stored owner of a TTL znode, so that the tree cannot hold its ephemerals. A ZooKeeper server with
-    /// myid 255 has such ids if it began to serve within 2^24 ms of its machine's boot. Its cluster has no TTL znodes.
+    /// Whether the given session id looks like the ephemeralOwner value of a TTL znode, so that the tree would mistake the session's
+    /// ephemerals for TTL znodes. A ZooKeeper server with myid 255 issues such ids if it began serving within 2^24 ms of its machine's
+    /// boot. A cluster with such a server has no real TTL znodes.
     /// </summary>
     public static bool IsAmbiguous(SessionId session) => EphemeralType.IsTtl(session.Value);
 
-    /// <summary>Applies a transaction. Returns false if it cannot be read; a part of it may then be applied.</summary>
+    /// <summary>Applies a transaction. Returns false if it is malformed, in which case it may have been partially applied.</summary>
     /// <param name="transaction">The header, the record, and possibly a digest.</param>
     /// <param name="digest">ZooKeeper's digest after the transaction; null if it has none.</param>
     public bool TryApply(ReadOnlySpan<byte> transaction, out TxnDigest? digest)
@@ -53,8 +56,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     }
 
     /// <summary>
-    /// Opens a session, unless it is open. Its client attaches with the password that ZooKeeper gave it. Returns false for the invalid id
-    /// 0.
+    /// Opens the given session unless it already exists. The session keeps the password that ZooKeeper assigned, so that its client can
+    /// reconnect. Returns false for the invalid id 0.
     /// </summary>
     public readonly bool Open(SessionId id, int timeoutMilliseconds)
     {
@@ -63,7 +66,10 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         return id != SessionId.None;
     }
 
-    /// <summary>Adds a znode below a parent that is not ephemeral. The znode gets the caller's reference to its ACL.</summary>
+    /// <summary>
+    /// Inserts a znode, whose parent must not be ephemeral. The znode takes ownership of the caller's reference to the reference-counted
+    /// ACL.
+    /// </summary>
     public void Insert(in Znode znode, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, bool dataIsNull)
     {
         var slot = _tree.Insert(znode, path, data, dataIsNull);
@@ -71,10 +77,12 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         Digest += Contribution(slot);
     }
 
-    /// <summary>Deletes a znode and everything below it. Returns false if no valid transaction deletes this path.</summary>
+    /// <summary>
+    /// Deletes a znode and its descendants. Returns false if the path is invalid or reserved, and so can never be deleted.
+    /// </summary>
     /// <remarks>
-    /// ZooKeeper deletes no znode that has children. But a snapshot can contain a later znode with the same path, and its children. Then
-    /// replay deletes the parent first, and creates parent and children again.
+    /// ZooKeeper never deletes a znode that has children. But a fuzzy snapshot can contain a znode that was recreated at this path after
+    /// the deletion, with children. Deleting them is safe, because later transactions create them again.
     /// </remarks>
     public bool Delete(ReadOnlySpan<byte> path, Zxid zxid)
     {
@@ -85,8 +93,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         var parent = _tree.Find(Paths.Parent(path));
         if (parent == Tree.None)
             return true;
-        // The pzxid advances even if there is no such znode: the snapshot may contain the parent as it was before the deletion, and the
-        // children after it.
+        // Advance the parent's pzxid even if the znode is already gone. A fuzzy snapshot may have captured the parent's Stat before the
+        // deletion, but its children after the deletion.
         if (zxid > _tree.PzxidOf(parent))
             SetStat(parent, _tree.ZnodeOf(parent) with { Pzxid = zxid });
         for (var slot = _tree.Find(path); slot != Tree.None && slot != parent;)
@@ -122,7 +130,7 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
 
     private bool TryApply(MultiTxn multi, in TxnHeader header)
     {
-        // A failed multi is logged with errors among its parts, after parts that were undone.
+        // ZooKeeper logs a failed multi too, including the operations that it rolled back. None of them must be applied.
         if (multi.HasError)
             return true;
         foreach (var part in multi)
@@ -134,7 +142,7 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         return true;
     }
 
-    /// <summary>Applies a transaction that can also be part of a multi. Returns false if it cannot be read.</summary>
+    /// <summary>Applies a single operation, either a whole transaction or one part of a multi. Returns false if it is malformed.</summary>
     private bool TryApplyPart(scoped ref JuteReader reader, in TxnHeader header, OpCode type)
     {
         switch (type)
@@ -166,7 +174,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     private bool Create(CreateTxn txn, in TxnHeader header)
     {
         var parent = _tree.Find(Paths.Parent(txn.Path));
-        // An ephemeral parent is a later znode with the same path.
+        // Skip the create if the fuzzy snapshot already reflects the parent's later deletion. Ephemerals have no children, so an ephemeral
+        // parent must have been recreated at that path afterward.
         if (parent == Tree.None || _tree.ZnodeOf(parent).IsEphemeral)
             return true;
         var slot = _tree.Find(txn.Path);
@@ -180,7 +189,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         else if (_tree.Acls.BytesOf(_tree.AclOf(slot)).SequenceEqual(UnknownAcl))
             SetAcl(slot, txn.Acl, _tree.AversionOf(slot));
 
-        // If the znode was deleted before the snapshot reached its parent, the parent is newer than this transaction.
+        // A fuzzy snapshot may hold a parent that is newer than this transaction, even if the child was missing because it was deleted
+        // later. So never move the parent's cversion backward.
         var cversion = txn.ParentCversion == -1 ? _tree.ChildrenCreatedOf(parent) + 1 : txn.ParentCversion;
         if (cversion > _tree.ChildrenCreatedOf(parent))
             SetStat(parent, _tree.ZnodeOf(parent) with { Cversion = cversion, Pzxid = header.Zxid });
@@ -219,7 +229,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
                 return false;
         if (machine is null)
             return true;
-        // Older logs do not list the ephemerals, and no ephemeral may outlive its session even if the list is incomplete.
+        // Also delete any of the session's ephemerals that the transaction did not list. Logs from older ZooKeeper versions list none, and
+        // an ephemeral must never outlive its session.
         for (var slot = _tree.FirstEphemeral(header.Session); slot != Tree.None; slot = _tree.FirstEphemeral(header.Session))
             Delete(_tree.PathOf(slot), header.Zxid);
         var row = machine.Sessions.Find(header.Session);

@@ -19,7 +19,7 @@ internal readonly record struct TxnHeader(SessionId Session, int Cxid, Zxid Zxid
     }
 }
 
-/// <summary>A create of any kind; the kind decides the stored owner.</summary>
+/// <summary>A create, create2, createContainer or createTTL transaction in ZooKeeper's log.</summary>
 internal readonly ref struct CreateTxn
 {
     public ReadOnlySpan<byte> Path { get; private init; }
@@ -28,7 +28,9 @@ internal readonly ref struct CreateTxn
     public AclList Acl { get; private init; }
     /// <summary>The parent's cversion after this create; −1 if a very old log does not contain it.</summary>
     public int ParentCversion { get; private init; }
-    /// <summary>The stored owner.</summary>
+    /// <summary>
+    /// The ephemeralOwner value to store: the session id, the container marker, an encoded TTL, or 0 for a persistent znode.
+    /// </summary>
     public long Owner { get; private init; }
 
     public static CreateTxn Read(scoped ref JuteReader reader, OpCode type, SessionId session)
@@ -48,7 +50,7 @@ internal readonly ref struct CreateTxn
     }
 }
 
-/// <summary>A change of data, with the new version.</summary>
+/// <summary>A setData transaction in ZooKeeper's log. It carries the znode's resulting version.</summary>
 internal readonly ref struct SetDataTxn
 {
     public ReadOnlySpan<byte> Path { get; private init; }
@@ -60,7 +62,7 @@ internal readonly ref struct SetDataTxn
         new() { Path = reader.NonNull(), Data = reader.Buffer(out var isNull), DataIsNull = isNull, Version = reader.Int() };
 }
 
-/// <summary>A change of an ACL, with the new ACL version.</summary>
+/// <summary>A setACL transaction in ZooKeeper's log. It carries the znode's resulting ACL version.</summary>
 internal readonly ref struct SetAclTxn
 {
     public ReadOnlySpan<byte> Path { get; private init; }
@@ -72,8 +74,8 @@ internal readonly ref struct SetAclTxn
 }
 
 /// <summary>
-/// The end of a session, with the paths of its ephemerals. Logs older than 3.6 list no paths, nor do those of a server on which
-/// closeSessionTxn is disabled.
+/// A closeSession transaction, with the paths of the session's ephemerals. The paths are absent before ZooKeeper 3.6, or if closeSessionTxn
+/// is disabled.
 /// </summary>
 internal readonly ref struct CloseSessionTxn
 {
@@ -81,13 +83,14 @@ internal readonly ref struct CloseSessionTxn
 
     public static CloseSessionTxn Read(scoped ref JuteReader reader)
     {
-        // An empty record followed by a digest looks like a list of two paths: 2 is the digest's version, and no path is that short.
+        // If the path list is absent, the digest that follows could be mistaken for it, with the digest version (2) read as the path count.
+        // The length tells them apart, because two paths never fit in the size of a digest.
         var hasPaths = !reader.Rest.IsEmpty && !TxnDigest.IsAll(reader.Rest);
         return new() { Paths = hasPaths ? PathList.Read(ref reader) : default };
     }
 }
 
-/// <summary>A multi: several records with their types, under a common header.</summary>
+/// <summary>A multi transaction in ZooKeeper's log: a list of operations, each with its own opcode, that share one header.</summary>
 internal readonly ref struct MultiTxn
 {
     private readonly ReadOnlySpan<byte> _parts;
@@ -151,12 +154,14 @@ internal readonly ref struct MultiTxn
     }
 }
 
-/// <summary>ZooKeeper's digest of its tree after a transaction, which follows the transaction's record.</summary>
+/// <summary>The digest of ZooKeeper's tree after a transaction. It is stored in the log directly after the transaction's record.</summary>
 internal readonly record struct TxnDigest(int Version, ulong Value)
 {
     public const int Length = sizeof(int) + sizeof(long);
 
-    /// <summary>The only version whose rules are known. Digests of other versions are not compared.</summary>
+    /// <summary>
+    /// The only version of ZooKeeper's digest algorithm that Quorate implements. Digests of other versions are not verified.
+    /// </summary>
     public const int KnownVersion = 2;
 
     /// <summary>Whether <paramref name="rest"/> is exactly a digest of a known version.</summary>

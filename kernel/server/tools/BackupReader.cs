@@ -5,10 +5,12 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
 
-/// <summary>Reads and verifies a backup file. The state is available only when all checksums and the audit of its tree pass.</summary>
+/// <summary>
+/// Reads and verifies a backup file. The loaded state may be used only after all checksums and a consistency check of the tree have passed.
+/// </summary>
 /// <remarks>
-/// Does no I/O: <see cref="Wanted"/> is the number of bytes needed next, and <see cref="Give"/> takes them. Fewer bytes mean the end of the
-/// file. Lengths are verified by a checksum before memory is reserved for them.
+/// This class does no I/O. The caller reads <see cref="Wanted"/> bytes and passes them to <see cref="Give"/>, where fewer bytes mean the
+/// end of the file. Lengths are verified by a checksum before memory is allocated for them.
 /// </remarks>
 internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
 {
@@ -30,7 +32,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
     private BackupHeader? _header;
     private SnapshotChecks? _checks;
     private SnapshotChunk _chunk;
-    private long _offset;   // the file position of the next wanted byte
+    private long _offset;   // the file offset of the next byte to read
 
     /// <summary>The number of bytes needed next; 0 when no more are needed.</summary>
     public int Wanted { get; private set; } = BackupHeader.Bytes;
@@ -45,7 +47,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
 
     internal uint Format => _header!.Format;
 
-    /// <summary>Takes the wanted bytes, or fewer at the end of the file.</summary>
+    /// <summary>Processes the next <c>Wanted</c> bytes of the backup file. Passing fewer signals the end of the file.</summary>
     public void Give(ReadOnlySpan<byte> bytes)
     {
         Invariant.Holds(Wanted > 0 && bytes.Length <= Wanted);
@@ -133,8 +135,8 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
     }
 
     /// <summary>
-    /// Builds with format versions up to 7 imported ephemerals as TTL znodes if their session id begins with 0xff. So their backups can
-    /// hold such ephemerals whose session has ended.
+    /// Deletes orphaned ephemerals from old backups. Up to format version 7, an import mistook an ephemeral for a TTL znode if its session
+    /// id began with 0xff, so the znode could outlive its session.
     /// </summary>
     private void DeleteImportedOrphans()
     {

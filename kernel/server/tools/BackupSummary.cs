@@ -17,7 +17,7 @@ namespace Quorate.Kernel;
 /// <param name="Ephemerals">The number of ephemerals.</param>
 /// <param name="Sessions">The number of open sessions.</param>
 /// <param name="Bytes">The length of the file in bytes.</param>
-/// <param name="IsEarlier">Whether the operator has chosen the state by its zxid, and so has left out all later writes.</param>
+/// <param name="IsEarlier">Whether this is a point-in-time backup, which omits all writes after a zxid chosen by the operator.</param>
 internal sealed record BackupSummary(
     ulong Ensemble, string Members, ServerId Member, WallTime Taken, bool IsConfirmed, bool LacksAcknowledged, Term NewestTerm,
     LogIndex Index, Term Term, Zxid Zxid, Digest Digest, int Znodes, int Ephemerals, int Sessions, long Bytes, bool IsEarlier);

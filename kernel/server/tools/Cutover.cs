@@ -3,23 +3,30 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel;
 
 /// <summary>
-/// The switch from an old service to a new one that starts with a copy of its state, by a restore, an import or an export. Clients must not
-/// see zxids go back, and must have given up the locks that the copy lacks (docs/design/tools.md#cutover).
+/// Plans the switch from an old cluster to a new one that starts from a copy of its state, made by a restore, an import or an export. It
+/// chooses a term high enough that clients never see zxids decrease, and a delay long enough for clients to give up locks that are missing
+/// from the copy (docs/design/tools.md#cutover).
 /// </summary>
 internal sealed class Cutover
 {
     /// <summary>
-    /// The number of terms to skip if the term cannot be derived from the clock, to allow for elections after the copy was made. The term
-    /// range allows about 1,700 such cutovers.
+    /// The number of terms to skip if the new term cannot be derived from the wall clock. This keeps the new cluster ahead of any elections
+    /// that the old one held after the copy was made. There are enough terms for about 1,700 such cutovers.
     /// </summary>
     internal const uint TermsLeftOut = 1 << 20;
 
-    /// <summary>The highest first epoch. Zxids are compared as signed numbers, and enough epochs must be left for elections.</summary>
+    /// <summary>
+    /// The highest epoch at which a new cluster may start. Zxids are compared as signed numbers, so this leaves room for future elections
+    /// before they would turn negative.
+    /// </summary>
     internal const uint EpochMax = 0x7000_0000;
 
     internal const string TermsUsedUp = "Its term is too high: zxids would run out.";
 
-    /// <summary>How many terms a state may be ahead of the clock for it to be worth waiting until the clock catches up.</summary>
+    /// <summary>
+    /// The new cluster's term is normally derived from the wall clock. If the copied state is ahead of that term by less than this, the
+    /// cutover waits for the clock to catch up. Otherwise it skips terms instead.
+    /// </summary>
     private const uint TermsAwaitedMax = 30;
 
     /// <summary>Plans a cutover.</summary>
@@ -37,8 +44,9 @@ internal sealed class Cutover
             Term = new(Math.Max(clock + termsAwaited, newest.Value + 1));
         else
         {
-            // The clock is behind the copy's terms. Adding the time since the copy was written still gives later cutovers from the same
-            // copy higher terms. If the copy's timestamp is in the future, the whole clock-derived term is added.
+            // The term derived from the wall clock is too low, so skip ahead from the copy's newest term instead. Also add the copy's age,
+            // measured in terms, so that a later cutover from the same copy gets a higher term. If the copy's timestamp is in the future,
+            // add the whole clock-derived term.
             var writtenTerm = written.Milliseconds > now.Milliseconds ? 0 : BootstrapTerm.OfInitialState(written).Value;
             var elapsed = clock - writtenTerm;
             var awaited = clock > 0 ? termsAwaited : 0;
@@ -52,31 +60,37 @@ internal sealed class Cutover
     }
 
     /// <summary>
-    /// The time that must pass between the stop of the old service and the start of the new one, as far as the copy shows. Sessions that
-    /// were opened after the copy was made may need longer.
+    /// How long to wait between stopping the old cluster and starting the new one. It accounts only for sessions in the copied state, so
+    /// sessions opened after the copy was made may need longer to expire.
     /// </summary>
     public TimeSpan Wait { get; }
 
-    /// <summary>The number of sessions of the copy that do not continue.</summary>
+    /// <summary>The number of sessions in the copied state that are closed instead of being carried over.</summary>
     public int SessionsEnded { get; }
 
-    /// <summary>The number of their ephemerals, which the new service does not have.</summary>
+    /// <summary>The number of ephemerals that are deleted because their sessions are not carried over.</summary>
     public int EphemeralsDeleted { get; }
 
     /// <summary>
-    /// Whether the new term is derived from the clock. If not, the clock is behind the terms of the copy, and the new zxids can be lower
-    /// than those of a service that started with another copy.
+    /// Whether the new term was derived from the wall clock. It is false if the clock is too far behind the copied state's term. The new
+    /// zxids may then be lower than those of a cluster that was started from a different copy.
     /// </summary>
     public bool FollowsClock { get; }
 
-    /// <summary>The term after which the new service begins.</summary>
+    /// <summary>The new cluster's initial term. Its first leader is elected in a later term.</summary>
     internal Term Term { get; }
 
-    /// <summary>Plans a cutover from a state of Quorate, and ends its sessions that do not continue. Null if zxids would run out.</summary>
-    /// <param name="machine">The state. It becomes an initial state that depends on the copy alone, so that members can compare it.</param>
+    /// <summary>
+    /// Plans a cutover from a Quorate state, and closes the sessions that are not carried over. Returns null if the state's term is so high
+    /// that zxids would run out.
+    /// </summary>
+    /// <param name="machine">
+    /// The copied state, which is converted in place into the new cluster's initial state. The result does not depend on the clock, so
+    /// members can compare it.
+    /// </param>
     /// <param name="known">The newest term that the copied member knew.</param>
     /// <param name="now">The wall clock.</param>
-    /// <param name="continues">Whether a session continues.</param>
+    /// <param name="continues">Returns true for a session that stays open in the new cluster.</param>
     internal static Cutover? From(Machine machine, Term known, WallTime now, Predicate<Session> continues)
     {
         var newest = new Term(Math.Max(Math.Max(known.Value, machine.AppliedTerm.Value), machine.Zxid.Epoch.Value));

@@ -2,7 +2,7 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Kernel;
 
-/// <summary>An offline backup: the newest or an earlier state of a member's data directory, written as a snapshot.</summary>
+/// <summary>Writes an offline backup from a member's data directory, of either its latest state or an earlier point in time.</summary>
 /// <remarks>
 /// The backup holds the state of this member alone. It may contain entries that were never committed, and may lack entries that only other
 /// members had.
@@ -16,7 +16,7 @@ internal sealed class FolderBackup
     private readonly WallTime _taken;
 
     /// <summary>Prepares a backup.</summary>
-    /// <param name="inspection">A completed inspection that has a state and no refusal.</param>
+    /// <param name="inspection">A completed inspection that loaded the data directory's state without errors.</param>
     /// <param name="taken">When the backup is taken.</param>
     public FolderBackup(FolderInspection inspection, WallTime taken)
     {
@@ -35,7 +35,10 @@ internal sealed class FolderBackup
     /// <summary>The header of the backup file, available once the snapshot is finished.</summary>
     public byte[] Header => _inspection.Header(_snapshot.Pointer, _snapshot.Bytes, _snapshot.Digest, _taken).Write();
 
-    /// <summary>Starts writing the snapshot. Every effect is a disk request for its file and must be completed.</summary>
+    /// <summary>
+    /// Starts writing the snapshot. The caller must execute each disk request in <paramref name="effects"/> and pass its result to
+    /// <c>Completed</c>.
+    /// </summary>
     public void Begin(Effects effects) => _snapshot.Begin(Number, _inspection.Chain, effects);
 
     /// <summary>Processes the completion of a disk request and continues.</summary>

@@ -4,13 +4,13 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel;
 
-/// <summary>A description of an export.</summary>
+/// <summary>Summarizes a state that is exported to ZooKeeper.</summary>
 /// <param name="LastZxid">The zxid after which ZooKeeper continues.</param>
 /// <param name="Znodes">The number of znodes, system nodes included.</param>
 /// <param name="TtlZnodes">The number of TTL znodes.</param>
 /// <param name="LargestData">The length of the largest znode data, in bytes.</param>
-/// <param name="Sessions">The number of sessions that continue at ZooKeeper.</param>
-/// <param name="Ephemerals">The number of their ephemerals.</param>
+/// <param name="Sessions">The number of sessions that stay open in ZooKeeper.</param>
+/// <param name="Ephemerals">The number of ephemerals that those sessions own.</param>
 /// <param name="IsComplete">Whether every write that was acknowledged at the time of the state is included. This is unknown for a stopped
 /// member of a larger ensemble.</param>
 internal sealed record ExportSummary(
@@ -18,17 +18,17 @@ internal sealed record ExportSummary(
 
 /// <summary>Converts a backup, or the state of a stopped member, into a ZooKeeper snapshot.</summary>
 /// <remarks>
-/// ZooKeeper refuses clients that have seen a later zxid than its own. So the snapshot has the zxid of a later epoch, as after a restore.
-/// ZooKeeper derives passwords from session ids, so only imported sessions and those of a rollback window can continue. The others are left
-/// out with their ephemerals: a client that hears "expired" relies on their deletion.
+/// ZooKeeper rejects clients that have seen a later zxid than its own, so the snapshot gets a zxid in a later epoch. ZooKeeper also derives
+/// passwords from session ids, so a session can stay open only if it was imported, or created during the rollback window after a takeover.
+/// All other sessions are dropped with their ephemerals, because a client whose session has expired assumes that they are gone.
 /// </remarks>
 internal sealed class FolderExport
 {
     private readonly ZooKeeperSnapshotWriter _writer;
 
     /// <summary>
-    /// Exports a verified backup. Sessions continue only if its ensemble had stopped all writes: otherwise their clients would not notice
-    /// that later writes are lost.
+    /// Exports a verified backup. Sessions stay open only if the cluster had stopped all writes before the backup. Otherwise their clients
+    /// could reconnect without noticing that later writes were lost.
     /// </summary>
     /// <param name="backup">The backup. The export changes its state, so do not use the backup afterwards.</param>
     /// <param name="now">The wall clock.</param>
@@ -58,13 +58,17 @@ internal sealed class FolderExport
             Summary = Summarize(machine, new(Cutover.Term, 0), isComplete);
     }
 
-    /// <summary>Whether the source accepts no more writes.</summary>
+    /// <summary>
+    /// Whether the exported cluster or member had stopped accepting writes. Only then may sessions stay open in ZooKeeper.
+    /// </summary>
     internal bool IsFinal { get; }
 
     /// <summary>Why the state cannot be exported; null if it can.</summary>
     public string? Refusal => Cutover is null ? Cutover.TermsUsedUp : null;
 
-    /// <summary>When ZooKeeper may start, and which sessions end; null if the export is refused.</summary>
+    /// <summary>
+    /// The cutover plan: how long to wait before starting ZooKeeper, and how many sessions are closed. Null if the export is rejected.
+    /// </summary>
     public Cutover? Cutover { get; }
 
     /// <summary>What the export holds; null if it is refused.</summary>

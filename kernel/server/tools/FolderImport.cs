@@ -11,8 +11,7 @@ namespace Quorate.Kernel;
 /// <param name="Sessions">The number of open sessions.</param>
 /// <param name="Ephemerals">The number of ephemerals.</param>
 /// <param name="LastZxid">The zxid of the last transaction.</param>
-/// <param name="UnusableIdentities">The number of identities in ACLs that no client can authenticate with Quorate, such as those of the
-/// scheme sasl.</param>
+/// <param name="UnusableIdentities">The identities in ACLs that no client can authenticate as in Quorate.</param>
 /// <param name="Notes">Findings that are not errors but that an operator should know.</param>
 internal sealed record ImportSummary(
     string Snapshot, int Transactions, int Znodes, int Sessions, int Ephemerals, Zxid LastZxid,
@@ -25,7 +24,7 @@ internal sealed record ImportSummary(
 /// </remarks>
 internal sealed class FolderImport
 {
-    /// <summary>The index of an imported state.</summary>
+    /// <summary>The log index that is assigned to an imported state, as if a single entry had created it.</summary>
     internal static readonly LogIndex Index = new(1);
 
     private readonly ZooKeeperImport _import;
@@ -47,7 +46,9 @@ internal sealed class FolderImport
         Conclude();
     }
 
-    /// <summary>The file needed next, decompressed; null if no more are needed.</summary>
+    /// <summary>
+    /// The ZooKeeper file that the caller must read, decompress and pass to <c>Give</c> next; null if no more are needed.
+    /// </summary>
     public ZooKeeperFile? Wanted => _import.Wanted;
 
     /// <summary>Why the directory cannot be imported: file, position and remedy. Null while no error has been found.</summary>
@@ -56,7 +57,7 @@ internal sealed class FolderImport
     /// <summary>The import's summary, available once all files have been read, even if the import is then rejected.</summary>
     public ImportSummary? Summary { get; private set; }
 
-    /// <summary>The limits that the data exceeds. They are also among the notes of the summary.</summary>
+    /// <summary>A warning for each limit that the imported data exceeds. The summary's notes include these warnings too.</summary>
     internal IReadOnlyList<string> ExceededLimits { get; private set; } = [];
 
     /// <summary>The note about znodes that no client can use because their ACL is lost; null if there are none.</summary>
@@ -69,8 +70,8 @@ internal sealed class FolderImport
     public string? Failure => _image?.Failure;
 
     /// <summary>
-    /// Takes the text of <c>acceptedEpoch</c> or <c>currentEpoch</c> if the directory has them. A member may have accepted an epoch that
-    /// had no transactions yet, and its clients have seen zxids of that epoch. Call this before you give the last file.
+    /// Reads ZooKeeper's <c>acceptedEpoch</c> or <c>currentEpoch</c> file. The new cluster must start above that epoch, because clients may
+    /// have seen its zxid even if it has no transactions. Call this before passing the last file to <c>Give</c>.
     /// </summary>
     public void AddEpoch(string name, ReadOnlySpan<byte> text)
     {
@@ -80,20 +81,22 @@ internal sealed class FolderImport
             _notes.Add($"{name} does not contain a number and is ignored.");
     }
 
-    /// <summary>Reads the wanted file, which is not needed afterwards.</summary>
+    /// <summary>Processes the contents of the file that <c>Wanted</c> names. The caller may release the bytes afterward.</summary>
     public void Give(FileBytes bytes)
     {
         _import.Give(bytes);
         Conclude();
     }
 
-    /// <summary>Plans the start of the new ensemble, once all files have been read. All sessions continue.</summary>
+    /// <summary>
+    /// Plans the new cluster's initial term and startup delay. Call this after all files have been read. All imported sessions stay open.
+    /// </summary>
     /// <param name="now">The wall clock.</param>
     public Cutover CutoverAt(WallTime now) => new(now, Epoch, written: new(0), termsAwaited: 1, termsLeftOut: 0, ended: default);
 
     /// <summary>
-    /// Starts writing the new directory, which must be empty. The server that uses it bootstraps an ensemble from the imported state, alone
-    /// or with members whose directories are empty. Every effect is a disk request and must be completed.
+    /// Starts writing the imported state to an empty data directory. A server started on it bootstraps a new cluster, alone or with members
+    /// whose directories are empty. The caller must execute each disk request and pass its result to <c>Completed</c>.
     /// </summary>
     /// <param name="seed">The seed of all random numbers.</param>
     /// <param name="cutover">The result of <see cref="CutoverAt"/>.</param>
@@ -101,16 +104,16 @@ internal sealed class FolderImport
     public void Begin(ulong seed, Cutover cutover, Effects effects)
     {
         Invariant.Holds(Summary is not null && Refusal is null && _image is null);
-        // The state looks as if the first entry of a log had created everything. The first election begins a later term than the epoch of
-        // this entry, so no zxid repeats. The time of the entry is 0, so that a clock that was once wrong does not affect later leaders.
+        // Treat the imported state as the result of log entry 1, with ZooKeeper's last epoch as its term. The first election starts a
+        // higher term, so no zxid is reused. The entry's timestamp is 0, so that a wrong clock in the past cannot affect future leaders.
         State.Machine.MoveTo(new(Index, Epoch, default), State.LastZxid);
         _image = new(State.Machine, SuperblockState.ForNewDisk(new(seed)) with { Term = cutover.Term });
         _image.Begin(effects);
     }
 
     /// <summary>
-    /// Starts writing the data directory of a member that follows ZooKeeper, like <see cref="Begin"/>. Returns the reader of later
-    /// transactions.
+    /// Like <see cref="Begin"/>, but for a member that keeps following a running ZooKeeper's log until a takeover. Returns the reader for
+    /// the transactions that ZooKeeper appends afterward.
     /// </summary>
     internal ZooKeeperTail BeginFollowing(ulong seed, Settings settings, Effects effects)
     {

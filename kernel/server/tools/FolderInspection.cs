@@ -25,10 +25,10 @@ internal sealed record StateReport(
 /// <param name="Ephemerals">The number of its ephemerals.</param>
 internal readonly record struct SessionReport(SessionId Id, int TimeoutMilliseconds, uint Attachment, int Ephemerals);
 
-/// <summary>A znode.</summary>
+/// <summary>Describes a znode found by inspecting a data directory.</summary>
 /// <param name="Path">The path.</param>
 /// <param name="Stat">The stat, as clients see it.</param>
-/// <param name="IsContainer">Whether the znode is a container, which is deleted after its last child.</param>
+/// <param name="IsContainer">Whether the znode is a container, which the server deletes once its last child is gone.</param>
 /// <param name="TimeToLive">The time to live of a TTL znode; null for other znodes.</param>
 internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
 
@@ -43,9 +43,9 @@ internal sealed class FolderInspection : IRecoverySink
     private readonly Zxid? _target;
     private readonly Changes _changes = new();
     private readonly Arena _reply = new();
-    private bool _isWhole = true;   // false while the machine is partly loaded
+    private bool _isWhole = true;   // false while the state machine is only partly loaded, or after an entry has failed
     private bool _hasContent;
-    private Zxid? _beforeTarget;    // the last zxid below the target that the history has
+    private Zxid? _beforeTarget;    // the last zxid seen before the target, to report if the target does not exist
     private Term _newestEntryTerm;
     private NewestMembership _newestMembership = null!;
     private SuperblockState _superblock = new();
@@ -58,13 +58,14 @@ internal sealed class FolderInspection : IRecoverySink
         _reader = new(_recovery);
     }
 
-    /// <summary>Creates an inspection of the state right after a zxid. It applies no later entry.</summary>
+    /// <summary>Creates an inspection that rebuilds the state as of the given zxid, and ignores all later entries.</summary>
     public FolderInspection(Zxid target) : this() => _target = target;
 
     public ZnodeHistory? History { get; }
 
     /// <summary>
-    /// Whether to accept the intact part of a standalone server's corrupt data, on which the server itself refuses to start.
+    /// Whether to use the intact part of a standalone server's corrupt data directory, accepting data loss. The server itself would refuse
+    /// to start from such a directory.
     /// </summary>
     public bool AcceptsLoss { get; init; }
 
@@ -78,10 +79,12 @@ internal sealed class FolderInspection : IRecoverySink
     public bool IsDone => _recovery.Result != RecoveryResult.Reading;
 
     /// <summary>
-    /// Why a server could not start on the directory, or why it lacks the target zxid: position and remedy. Otherwise null.
+    /// An error message, with location and remedy, if a server could not start from the directory or the target zxid was not found.
+    /// Otherwise null.
     /// </summary>
     /// <remarks>
-    /// Corruption after the target does not count. The end of a journal can also look corrupt while its member writes it.
+    /// Corruption after the target zxid is ignored, because those entries are not needed. The journal's tail can also look corrupt merely
+    /// because the server is still writing it.
     /// </remarks>
     public string? Refusal => IsAtTarget ? null : FailedEntry ?? _recovery.Refusal ?? DescribeMissedTarget();
 
@@ -147,18 +150,22 @@ internal sealed class FolderInspection : IRecoverySink
         }
     }
 
-    /// <summary>Returns the ids of the members in a superblock slot, observers in brackets.</summary>
+    /// <summary>Formats the ids of the members recorded in the given superblock slot, with observers in brackets.</summary>
     internal static string MembersOf(SuperblockSlotReport slot) =>
         Membership.TryDecode(slot.State.Membership, out var membership) ? membership.ToString() : "?";
 
-    /// <summary>Whether the state certainly holds everything ever acknowledged, as far as one member's directory can show.</summary>
+    /// <summary>
+    /// Whether the state is known to contain every acknowledged write. A single data directory can prove that only if it has lost no
+    /// entries and its cluster has no other members.
+    /// </summary>
     internal bool IsComplete => !HasLostEntries && IsOnlyMember(Members(out var self), self);
 
     /// <summary>Whether the member has lost acknowledged entries, as found by this inspection or recorded earlier.</summary>
     public bool HasLostEntries => _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || Loss is not null;
 
     /// <summary>
-    /// The newest term in the directory, including entries after the target. Fencing tokens after a restore must exceed its zxids.
+    /// The highest term in the data directory, including entries after the target zxid. A restored cluster must start above it, so that its
+    /// zxids, which clients use as fencing tokens, exceed all earlier ones.
     /// </summary>
     internal Term NewestTerm => _newestEntryTerm > _superblock.Term ? _newestEntryTerm : _superblock.Term;
 
@@ -203,7 +210,10 @@ internal sealed class FolderInspection : IRecoverySink
     private ReadOnlySpan<byte> EncodedMembers =>
         Machine.MembershipIn(_superblock.Ensemble) is { IsEmpty: false } kept ? kept : _superblock.Membership;
 
-    /// <summary>Returns the members of the ensemble, and the id of the directory's own member; 0 if unknown.</summary>
+    /// <summary>
+    /// Returns the cluster membership. <paramref name="self"/> receives the id of the member that owns this data directory, or 0 if
+    /// unknown.
+    /// </summary>
     private Membership Members(out ServerId self)
     {
         self = default;
@@ -274,7 +284,8 @@ internal sealed class FolderInspection : IRecoverySink
         }
     }
 
-    // The checksums match, so this is a bug, which stops every server that applies the entry. The tools must keep working.
+    // An entry with valid checksums could not be applied. That is a bug that would stop every server, so report it instead of throwing: the
+    // operator needs this tool to save the state before that entry.
     private void Fail(LogIndex index, Zxid before, string error)
     {
         _isWhole = false;

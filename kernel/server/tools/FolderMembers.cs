@@ -6,21 +6,24 @@ namespace Quorate.Kernel;
 
 /// <summary>Reads the members recorded in a data directory's superblock and journal, without modifying any file.</summary>
 /// <remarks>
-/// It includes the last membership known to be committed, and all later ones. A member whose removal is not committed may still be needed
-/// for a majority. A directory that belongs to no ensemble names no members.
+/// The result covers the last membership known to be committed and all later ones, because a member whose removal is uncommitted may still
+/// be needed for a majority. It is empty if the directory does not belong to a cluster.
 /// </remarks>
 internal sealed class FolderMembers : IRecoverySink
 {
-    private readonly List<(LogPosition Position, Membership Membership)> _memberships = [];   // the oldest first
+    private readonly List<(LogPosition Position, Membership Membership)> _memberships = [];   // oldest first
     private ulong _diskId;
     private bool _logHasReachedOwnDisk;
 
     public FolderMembers() => Reader = new(new(new(), this));
 
-    /// <summary>The disk requests that the host must perform before it asks for the members.</summary>
+    /// <summary>Reads the data directory. The host must run it to completion before querying the members.</summary>
     public ReadOnlyRecovery Reader { get; }
 
-    /// <summary>Returns the latest server line of each member that has an address.</summary>
+    /// <summary>
+    /// Returns the most recently recorded addresses and role of each member, equivalent to its <c>server.N</c> configuration line. Members
+    /// without a peer address are omitted.
+    /// </summary>
     public List<EnsembleMember> Lines()
     {
         var lines = new List<EnsembleMember>();
@@ -34,7 +37,8 @@ internal sealed class FolderMembers : IRecoverySink
     }
 
     /// <summary>
-    /// Returns whether a member has this directory's disk id. Several members do if they started from copies of one directory.
+    /// Returns whether the given member is recorded with this data directory's disk id. This can be true of several members, if they were
+    /// started from copies of the same directory.
     /// </summary>
     public bool HasOwnDiskId(ServerId id) => _memberships.Exists(named => named.Membership.Find(id)?.DiskId == _diskId);
 
@@ -63,7 +67,8 @@ internal sealed class FolderMembers : IRecoverySink
 
     private void Add(in LogPosition position, Membership membership)
     {
-        // A new disk receives the whole log. Skip the memberships from before it joined.
+        // A member that joins with an empty disk may receive the whole log, including outdated memberships from before it joined. Skip them
+        // until one includes this disk.
         _logHasReachedOwnDisk |= membership.Members.Exists(member => member.Matches(_diskId));
         if (_logHasReachedOwnDisk)
             _memberships.Add((position, membership));

@@ -4,8 +4,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel;
 
 /// <summary>
-/// Restores a backup into an empty data directory. Its member then bootstraps a new ensemble from the state, alone or with members whose
-/// directories are empty.
+/// Restores a backup into an empty data directory. A server started on that directory bootstraps a new cluster from the restored state,
+/// alone or with members whose directories are empty.
 /// </summary>
 internal sealed class FolderRestore
 {
@@ -15,8 +15,10 @@ internal sealed class FolderRestore
     /// <param name="backup">The backup. The restore changes its state, so do not use the backup afterwards.</param>
     /// <param name="seed">The seed of all random numbers.</param>
     /// <param name="now">The wall clock.</param>
-    /// <param name="keepsSessions">Whether the sessions of the backup continue. Clients are not told that their later writes are lost, such
-    /// as a lock that they acquired. So a restore ends the sessions by default.</param>
+    /// <param name="keepsSessions">
+    /// Whether the backup's sessions stay open. The default is to close them, because their clients would otherwise not notice that writes
+    /// made after the backup, such as acquiring a lock, were lost.
+    /// </param>
     public FolderRestore(BackupReader backup, ulong seed, WallTime now, bool keepsSessions = false)
     {
         Invariant.Holds(backup.Summary is not null);
@@ -39,7 +41,10 @@ internal sealed class FolderRestore
             _image = new(backup.Machine, SuperblockState.ForNewDisk(new(seed)) with { Term = Cutover.Term, Format = backup.Format });
     }
 
-    /// <summary>When the new ensemble may start, and which sessions end; null if the restore is refused.</summary>
+    /// <summary>
+    /// The cutover plan: how long to wait before starting the new cluster, and how many sessions are closed. Null if the restore is
+    /// rejected.
+    /// </summary>
     public Cutover? Cutover { get; }
 
     /// <summary>Why the backup cannot be restored although it is intact; null if it can.</summary>
@@ -51,7 +56,10 @@ internal sealed class FolderRestore
     /// <summary>Why the new directory could not be written; null if there was no error.</summary>
     public string? Failure => _image?.Failure;
 
-    /// <summary>Starts writing. Every effect is a disk request and must be completed.</summary>
+    /// <summary>
+    /// Starts writing the new data directory. The caller must execute each disk request in <paramref name="effects"/> and pass its result
+    /// to <c>Completed</c>.
+    /// </summary>
     public void Begin(Effects effects) => _image!.Begin(effects);
 
     /// <summary>Processes the completion of a disk request and continues.</summary>

@@ -13,21 +13,29 @@ namespace Quorate.Kernel;
 /// <param name="End">Why the client stopped holding the lock; empty if it still holds it.</param>
 internal sealed record LockHolder(WallTime From, WallTime? Until, Zxid Token, SessionId Session, string Znode, byte[] Data, string End);
 
-/// <summary>The current and past holders of a lock or a leadership, derived from the history of its queue.</summary>
+/// <summary>Reconstructs the current and past holders of a lock or leadership from the history of its znodes.</summary>
 /// <remarks>
-/// Locks and elections of this project, of Curator and of kazoo are queues of sequential znodes; the oldest of them holds the lock. The
-/// holders of semaphores and read-write locks are not listed. Other programs name their sequential ephemerals as they like, as Solr does,
-/// or they all try to create the same ephemeral, as Kafka does. hosts/http/page/locks.js recognizes the same three forms.
+/// Three layouts are recognized, as in hosts/http/page/locks.js:
+/// - A queue of sequential znodes named by the lock and election recipes of Quorate, Curator or kazoo. The oldest holds the lock.
+/// - A queue of sequential ephemerals with arbitrary names, as in Solr.
+/// - A single ephemeral that all contenders try to create, as in Kafka.
+/// Holders of semaphores and read-write locks are not listed.
 /// </remarks>
 internal static class LockHolders
 {
-    /// <summary>Returns the holders in the order in which they held the lock; an empty list if the znode has none of these forms.</summary>
+    /// <summary>
+    /// Returns the lock's holders in chronological order. The list is empty if the path is neither a queue of sequential znodes nor a
+    /// single ephemeral.
+    /// </summary>
     /// <param name="queue">The path of the queue, or of the single ephemeral.</param>
-    /// <param name="events">Its history, by zxid. The zxids order a queue, since sequence numbers repeat once the counter is
-    /// exhausted.</param>
+    /// <param name="events">
+    /// The history of that path, sorted by zxid. Contenders are ordered by zxid rather than by sequence number, because sequence numbers
+    /// repeat once the counter reaches its maximum.
+    /// </param>
     public static List<LockHolder> Of(string queue, List<HistoryEvent> events)
     {
-        // Recipes ignore znodes with other names.
+        // If any child is named the way a known lock recipe names its znodes, only such children count as contenders, because the recipes
+        // ignore all others.
         var isRecipe = events.Exists(change => LockMode.TryParseNumber(NameIn(queue, change.Path), out _));
         var holders = new List<LockHolder>();
         var waiting = new List<HistoryEvent>();
@@ -50,8 +58,8 @@ internal static class LockHolders
     }
 
     /// <summary>
-    /// Whether a name ends with a sequence number. A longer number, such as a time, counts only if its last ten digits begin with four
-    /// zeros.
+    /// Whether the given znode name ends with a ten-digit sequence number. A longer run of digits may be a timestamp, so it counts only if
+    /// its last ten digits begin with four zeros.
     /// </summary>
     private static bool IsSequential(ReadOnlySpan<byte> name)
     {

@@ -3,10 +3,16 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Kernel;
 
-/// <summary>The rule by which a server finds its id and its addresses at startup (docs/design/autopilot.md#the-own-line).</summary>
+/// <summary>
+/// Determines at startup which <c>server.N</c> line describes this server, and therefore its id and addresses
+/// (docs/design/autopilot.md#the-own-line).
+/// </summary>
 internal static class StartRule
 {
-    /// <summary>Returns the server line with which a server starts; null if it has none, and must refuse to start.</summary>
+    /// <summary>
+    /// Finds this server's own <c>server.N</c> line in the configuration or, failing that, in the membership stored in its data directory.
+    /// Returns null if there is none, in which case the server must not start.
+    /// </summary>
     /// <param name="configured">The server lines of the configuration.</param>
     /// <param name="id">The id that the operator has given the server; null for none.</param>
     /// <param name="hostName">The name of the machine.</param>
@@ -28,8 +34,8 @@ internal static class StartRule
     }
 
     /// <summary>
-    /// Returns the line with the given id or, without an id, the only line that matches the host name. Kubernetes pods differ only in their
-    /// host names.
+    /// Returns the server line with the given id. Without an id, returns the only line that matches the host name, so that Kubernetes pods
+    /// can share one configuration. Returns null unless exactly one line matches.
     /// </summary>
     private static EnsembleMember? Select(IReadOnlyList<EnsembleMember> lines, ServerId? id, string hostName)
     {

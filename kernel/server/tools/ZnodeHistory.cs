@@ -6,7 +6,7 @@ namespace Quorate.Kernel;
 /// <summary>The kinds of events in the history of znodes.</summary>
 internal enum HistoryEventKind : byte
 {
-    /// <summary>The znode existed when the history begins. The time is that of its creation.</summary>
+    /// <summary>The znode already existed at the start of the available history. The event's time is the znode's creation time.</summary>
     Present,
     /// <summary>The znode was created.</summary>
     Created,
@@ -37,10 +37,14 @@ internal sealed class ZnodeHistory(string path)
 
     public List<HistoryEvent> Events { get; } = [];
 
-    /// <summary>The time from which the history is complete: that of the oldest snapshot, or of the first entry.</summary>
+    /// <summary>
+    /// The time at which the available history begins: the timestamp of the oldest usable snapshot, or of the first log entry.
+    /// </summary>
     public WallTime? Since { get; private set; }
 
-    /// <summary>Begins the history with the state of a snapshot.</summary>
+    /// <summary>
+    /// Starts the history from a loaded snapshot, adding a <c>Present</c> event for each znode that already exists in the subtree.
+    /// </summary>
     public void Begin(Machine machine)
     {
         Clear();

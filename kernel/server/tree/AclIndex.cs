@@ -4,14 +4,14 @@ using System.Runtime.CompilerServices;
 namespace Quorate.Kernel.Trees;
 
 /// <summary>
-/// A hash table of the entries of a long access control list. So the cost of a check depends on the number of the client's identities, and
-/// not on the length of the list.
+/// A hash index over the entries of a long ACL. It makes the cost of a permission check depend on the number of the client's identities
+/// rather than on the length of the ACL.
 /// </summary>
 internal sealed class AclIndex
 {
     /// <summary>
-    /// The permissions of an identity, and the offset of its first entry in the list; 0 in an empty slot. Only an entry with the same hash
-    /// is read.
+    /// A hash table slot with the combined permissions of one identity. <c>Entry</c> is the offset of that identity's first entry in the
+    /// encoded ACL, or 0 if the slot is empty. The hash is stored so that most mismatches need no decoding.
     /// </summary>
     private record struct Grant(uint Hash, int Entry, Permissions Permissions);
 
@@ -19,9 +19,9 @@ internal sealed class AclIndex
     private readonly Grant[] _grants;
     private readonly List<(IpPrefix Prefix, Permissions Permissions)> _prefixes = [];
 
-    /// <summary>Creates the index of a list.</summary>
-    /// <param name="list">The list.</param>
-    /// <param name="key">A number that clients do not know, so that they cannot construct entries that collide.</param>
+    /// <summary>Builds the index for the given ACL.</summary>
+    /// <param name="list">The ACL to index.</param>
+    /// <param name="key">A secret hash seed, so that clients cannot construct entries whose hashes collide.</param>
     public AclIndex(AclList list, ulong key)
     {
         _key = key;
@@ -38,17 +38,19 @@ internal sealed class AclIndex
 
     public Permissions ForAnyone { get; private set; }
 
-    /// <summary>The permissions of all entries with the scheme sasl together.</summary>
+    /// <summary>The union of the permissions of all ACL entries with the sasl scheme.</summary>
     public Permissions ForAnySasl { get; private set; }
 
-    /// <summary>The number of address prefixes, which are compared one after the other.</summary>
+    /// <summary>The number of IP address prefixes in the ACL. They are not hashed, so each check scans all of them.</summary>
     public int Prefixes => _prefixes.Count;
 
-    /// <summary>The memory of the index, in bytes.</summary>
+    /// <summary>The memory used by the index, in bytes.</summary>
     public long RetainedBytes => _grants.Length * Unsafe.SizeOf<Grant>() + _prefixes.Capacity * Unsafe.SizeOf<(IpPrefix, Permissions)>();
 
-    /// <summary>Returns the permissions of an identity of any scheme except ip.</summary>
-    /// <param name="list">The encoded list from which the index was created.</param>
+    /// <summary>
+    /// Returns the permissions that the ACL grants to the given identity. For the ip scheme, use the overload that takes an address.
+    /// </summary>
+    /// <param name="list">The encoded ACL from which the index was built.</param>
     /// <param name="identity">The identity.</param>
     public Permissions For(ReadOnlySpan<byte> list, in Identity identity) => Find(list, identity.Scheme, identity.Id, out _).Permissions;
 

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Trees;
 
 internal sealed partial class AclTable
 {
-    /// <summary>Recomputes the sizes that count toward the memory limits.</summary>
+    /// <summary>Checks the running totals of ACL and index sizes by recomputing them.</summary>
     public void CheckSizes()
     {
         var listBytes = 0L;

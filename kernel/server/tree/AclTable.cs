@@ -1,22 +1,24 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The access control lists, each stored once, with a count of its references.</summary>
+/// <summary>Stores each distinct ACL once, with a reference count.</summary>
 /// <remarks>
-/// Most znodes are open to all: that list has the id 0, is never counted and never freed. A list that loses its last reference can be read
-/// until the next <see cref="Sweep"/>. Watch events of the entry just applied are still filtered by it, and a transaction that is rolled
-/// back takes its references again.
+/// Most znodes use the open ACL, which has id 0 and is never reference-counted or freed. Any other ACL that loses its last reference stays
+/// readable until the next <see cref="Sweep"/>, because it may still be needed to filter watch events or to roll back the transaction.
 /// </remarks>
 internal sealed partial class AclTable
 {
-    /// <summary>The id of the list with all permissions for world:anyone. It is never counted and never freed.</summary>
+    /// <summary>The id of the ACL that grants all permissions to world:anyone. It is not reference-counted and is never freed.</summary>
     public const int OpenToAll = 0;
 
-    /// <summary>The owner number of ACL 0 in <see cref="Blobs"/>. Lower owner numbers are znode slots.</summary>
+    /// <summary>
+    /// The offset added to an ACL id to form its owner number in <see cref="Blobs"/>. Znodes use their slot numbers as owner numbers, so
+    /// the offset keeps the two apart.
+    /// </summary>
     public const int FirstOwner = 1 << 30;
 
     private const ulong DigestSalt = 0x6A09E667F3BCC908;
 
-    /// <summary>The size above which a list has an index. A shorter list is read as fast without an index.</summary>
+    /// <summary>ACLs larger than this many bytes get a hash index. Scanning a shorter ACL is just as fast.</summary>
     private const int ShortBytes = 256;
 
     private struct Entry : IHashed
@@ -25,8 +27,8 @@ internal sealed partial class AclTable
         public int References;
         public uint Hash;
         public int Next;
-        public int Snapshot;     // the last snapshot that has the list
-        public int Number;       // the number of the list in that snapshot
+        public int Snapshot;     // the last snapshot to which this ACL was written
+        public int Number;       // the number by which that snapshot's znodes refer to this ACL
         public bool Unreferenced;
         public ulong Serial;
         public ulong DigestKey;
@@ -55,16 +57,16 @@ internal sealed partial class AclTable
 
     private static ReadOnlySpan<byte> NullList => [0xff, 0xff, 0xff, 0xff];
 
-    /// <summary>The key for hashes of lists and identities, which clients do not know.</summary>
+    /// <summary>The seed for hashing ACLs and identities. It is secret, so that clients cannot cause hash collisions.</summary>
     public ulong HashKey { get; }
 
-    /// <summary>The size of all lists in bytes, each counted once.</summary>
+    /// <summary>The total size of all distinct ACLs, in bytes.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The memory of the table and the indexes, without the lists, in bytes.</summary>
+    /// <summary>The memory used by the table and its indexes, in bytes. It excludes the encoded ACLs, which are stored as blobs.</summary>
     public long RetainedBytes => _entries.RetainedBytes + _chains.RetainedBytes + _indexBytes;
 
-    /// <summary>The list with an id, as a view that is valid until the next entry is applied.</summary>
+    /// <summary>The ACL with the given id, as a view that is valid until the next log entry is applied.</summary>
     public AclList this[int id]
     {
         get
@@ -74,10 +76,12 @@ internal sealed partial class AclTable
         }
     }
 
-    /// <summary>Returns the id of a list, and stores it if it is new. The caller gets a reference.</summary>
+    /// <summary>Returns the id of the given ACL, storing it if it is new. Increments its reference count on behalf of the caller.</summary>
     public int Intern(AclList list) => InternBytes(list.Bytes.IsEmpty ? NullList : list.Bytes);
 
-    /// <summary>Returns the id of an encoded list, and stores it if it is new. The caller gets a reference.</summary>
+    /// <summary>
+    /// Returns the id of the given encoded ACL, storing it if it is new. Increments its reference count on behalf of the caller.
+    /// </summary>
     internal int InternBytes(ReadOnlySpan<byte> list)
     {
         var hash = HashOf(list);
@@ -88,17 +92,17 @@ internal sealed partial class AclTable
         return id;
     }
 
-    /// <summary>Whether a list is already stored, so that another reference takes no memory.</summary>
+    /// <summary>Whether the given ACL is already stored, so that using it for another znode takes no extra memory.</summary>
     public bool Has(ReadOnlySpan<byte> list) => Find(list, HashOf(list)) != Tree.None;
 
-    /// <summary>Adds a reference to a list that has a reference, or had one since the last sweep.</summary>
+    /// <summary>Increments an ACL's reference count. The count may be zero, as long as <c>Sweep</c> has not freed the ACL yet.</summary>
     internal void Retain(int id)
     {
         if (id != OpenToAll)
             _entries[id].References++;
     }
 
-    /// <summary>Removes a reference.</summary>
+    /// <summary>Decrements an ACL's reference count. An unreferenced ACL is freed by the next <c>Sweep</c>.</summary>
     public void Release(int id)
     {
         if (id == OpenToAll)
@@ -111,7 +115,7 @@ internal sealed partial class AclTable
         _unreferenced.Add(id);
     }
 
-    /// <summary>Frees the lists without references. Must not be called inside a transaction.</summary>
+    /// <summary>Frees all unreferenced ACLs. Must not be called inside a transaction, because a rollback may need them again.</summary>
     public void Sweep()
     {
         for (; _unreferenced.Count > 0; _unreferenced.RemoveAt(_unreferenced.Count - 1))
@@ -131,30 +135,37 @@ internal sealed partial class AclTable
         _chains.Compact();
     }
 
-    /// <summary>Returns the serial number of a list. It is never reused, unlike ids.</summary>
+    /// <summary>
+    /// Returns a serial number that uniquely identifies the given ACL. Unlike its id, the serial number is never reused for another ACL.
+    /// </summary>
     public ulong SerialOf(int id) => _entries[id].Serial;
 
-    /// <summary>Whether a list is so long that it has an index.</summary>
+    /// <summary>Whether the given ACL is long enough to have a hash index.</summary>
     public bool IsLong(int id) => id != OpenToAll && BytesOf(id).Length > ShortBytes;
 
-    /// <summary>Returns the index of a long list.</summary>
+    /// <summary>Returns the hash index of the given ACL, for which <c>IsLong</c> must be true.</summary>
     public AclIndex IndexOf(int id) => _indexes[id];
 
     internal ReadOnlySpan<byte> BytesOf(int id) => _blobs[_entries[id].List];
 
-    /// <summary>Returns the reference to the blob of a list, by its owner in <see cref="Blobs"/>.</summary>
+    /// <summary>
+    /// Returns a reference to the blob of the ACL with the given owner number, so that <see cref="Blobs"/> can update it when compaction
+    /// moves the bytes.
+    /// </summary>
     internal ref Blob BlobOf(int owner) => ref _entries[owner - FirstOwner].List;
 
-    /// <summary>Returns the key for the list's content in digests. It is equal on all members.</summary>
+    /// <summary>
+    /// Returns the hash of the ACL's content that goes into the tree digest. Unlike the ACL's id, it is the same on all members.
+    /// </summary>
     internal ulong DigestKeyOf(int id) => _entries[id].DigestKey;
 
     /// <summary>
-    /// Gives a list its number within a snapshot, unless it has a number already. Returns true if the number is new: then the list itself
-    /// must be written first.
+    /// Gets the number by which the given snapshot refers to an ACL, assigning one on first use. Returns true on first use, in which case
+    /// the caller must write the ACL's record before the znode that uses it.
     /// </summary>
     /// <remarks>
-    /// An id may be reused for another list while the snapshot runs, but not if the snapshot still has to write the list, because znodes
-    /// not yet written keep their references.
+    /// ACL ids can be reused while the snapshot is in progress. That is safe, because znodes that have not been written yet keep their ACLs
+    /// alive.
     /// </remarks>
     internal bool AssignNumber(int snapshot, int id, ref int lastNumber, out int number)
     {
@@ -169,7 +180,9 @@ internal sealed partial class AclTable
         return isNew;
     }
 
-    /// <summary>Checks the reference counts. <paramref name="references"/> has the number of znodes for each id.</summary>
+    /// <summary>
+    /// Checks the stored reference counts against <paramref name="references"/>, which holds the number of znodes that use each ACL id.
+    /// </summary>
     internal void CheckInvariants(ReadOnlySpan<int> references, out int lists, out long bytes)
     {
         lists = 0;

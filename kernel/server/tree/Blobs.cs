@@ -2,7 +2,10 @@ using System.Numerics;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The position and length of stored bytes. The default is empty, which differs from <see cref="Null"/>.</summary>
+/// <summary>
+/// A handle to bytes stored in <c>Blobs</c>: their address and length. The default value is an empty byte string, which differs from
+/// <see cref="Null"/>.
+/// </summary>
 internal readonly record struct Blob(uint Place, int Length)
 {
     /// <summary>A null value, which ZooKeeper distinguishes from empty data.</summary>
@@ -14,14 +17,19 @@ internal readonly record struct Blob(uint Place, int Length)
     public int Size => Math.Max(Length, 0);
 }
 
-/// <summary>The holder of the references to blobs, which <see cref="Blobs.Compact"/> updates.</summary>
+/// <summary>Lets <see cref="Blobs.Compact"/> find and update a blob's handle when it moves the blob.</summary>
 internal interface IBlobOwners
 {
-    /// <summary>Returns the only reference to the blob at <paramref name="place"/>, which was stored for this owner.</summary>
+    /// <summary>
+    /// Returns a reference to the field in which <paramref name="owner"/> keeps its handle to the blob at <paramref name="place"/>. No
+    /// other copy of the handle is updated.
+    /// </summary>
     ref Blob ReferenceTo(uint place, int owner);
 }
 
-/// <summary>The storage for paths, data and ACL lists: slabs with size classes, and compaction (docs/design/limits.md#memory).</summary>
+/// <summary>
+/// A compacting slab allocator with size classes, which stores znode paths, data and ACLs (docs/design/limits.md#memory).
+/// </summary>
 /// <remarks>
 /// A chunk is divided into blocks of one size. Sizes are multiples of 8 bytes up to 256, then eight steps per doubling, so rounding wastes
 /// at most an eighth. Chunks grow with their size class to about 128 KiB, so that a small tree takes little memory. A larger block is a
@@ -35,40 +43,46 @@ internal interface IBlobOwners
 /// </remarks>
 internal sealed class Blobs
 {
-    /// <summary>The free space that <see cref="Compact"/> tolerates, in addition to a sixteenth of the used space.</summary>
+    /// <summary>
+    /// <see cref="Compact"/> does nothing until the free space exceeds this many bytes plus a sixteenth of the used space.
+    /// </summary>
     public const int SpareBytes = 2 << 20;
 
     private const int UnitShift = 3, ChunkShift = 14, ChunkUnits = 1 << ChunkShift, UnitMask = ChunkUnits - 1;
     private const int FineUnits = 32, SmallestUnits = 256, LargeBlockUnits = ChunkUnits / 8;
     private const int LargeObjectUnits = 85_000 >> UnitShift;   // .NET puts arrays of at least this size on the large object heap
-    private const int Classes = FineUnits + 22 * 8;   // 22 doublings lead from 256 bytes to 1 GiB
+    private const int Classes = FineUnits + 22 * 8;   // 8 size classes for each of the 22 doublings from 256 bytes to 1 GiB
     private const int ChunksMax = 1 << (32 - ChunkShift);
 
-    /// <summary>A slab. The chunks of a class with free blocks form a list, and so do the chunks without arrays.</summary>
+    /// <summary>
+    /// An array of equally sized blocks. <c>Previous</c> and <c>Next</c> link it into its size class's list of chunks with free blocks or,
+    /// once its arrays are released, into the list of unused chunks.
+    /// </summary>
     private struct Chunk
     {
         public byte[]? Bytes;
-        public int[]? Owners;      // the owner of each block; for a free block, the complement of (next free block + 1)
+        // The owner of each block. Free blocks form a linked list instead: each stores ~(next free block + 1), which is always negative.
+        public int[]? Owners;
         public int Class;
         public int Live;
-        public int HighWater;      // blocks that were used at least once
-        public int FirstFree;      // first free block + 1
+        public int HighWater;      // the number of blocks that have ever been used
+        public int FirstFree;      // index of the first free block plus 1; 0 if the free list is empty
         public int Previous, Next;
     }
 
     private struct SizeClass
     {
-        public int Open;           // first chunk with a free block, as chunk + 1
-        public int Live, Free;     // numbers of blocks
+        public int Open;           // index plus 1 of the first chunk with a free block; 0 if none
+        public int Live, Free;     // the number of used and free blocks in this size class
     }
 
     private readonly SizeClass[] _classes = new SizeClass[Classes];
     private Chunk[] _chunks = new Chunk[8];
     private int _chunkCount;
-    private int _firstEmptyChunk;                      // first chunk + 1 without arrays
-    private long _usedBytes, _freeBytes;               // including each block's owner entry
+    private int _firstEmptyChunk;                      // index plus 1 of the first unused entry in _chunks; 0 if none
+    private long _usedBytes, _freeBytes;               // both include the 4 bytes per block in Chunk.Owners
 
-    /// <summary>The size of the stored bytes, without rounding.</summary>
+    /// <summary>The total length of all stored blobs, before rounding up to block sizes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The number of stored blobs that are not empty.</summary>
@@ -80,7 +94,10 @@ internal sealed class Blobs
     /// <summary>The stored bytes; empty for null.</summary>
     public ReadOnlySpan<byte> this[Blob blob] => blob.Length <= 0 ? default : BlockOf(blob);
 
-    /// <summary>Stores a copy of <paramref name="bytes"/>, or null. The owner number must not be negative.</summary>
+    /// <summary>
+    /// Stores a copy of <paramref name="bytes"/>, or returns the null blob if <paramref name="isNull"/> is set. <paramref name="owner"/> is
+    /// a non-negative number by which compaction finds the handle.
+    /// </summary>
     public Blob Store(int owner, ReadOnlySpan<byte> bytes, bool isNull = false)
     {
         if (isNull)
@@ -104,10 +121,12 @@ internal sealed class Blobs
         FreeBlock((int)(blob.Place >> ChunkShift), (int)(blob.Place & UnitMask));
     }
 
-    /// <summary>Moves blobs into free blocks and releases their chunks, until few blocks are free.</summary>
+    /// <summary>
+    /// Empties partly used chunks by moving their blobs to other chunks, and releases them, until little free space remains.
+    /// </summary>
     /// <remarks>
-    /// Without compaction, one blob would keep a whole chunk from serving other sizes. Each chunk that is emptied takes away free blocks in
-    /// proportion to its size, so the bytes copied are proportional to the bytes freed.
+    /// Without compaction, a single surviving blob would keep its whole chunk from being reused for other size classes. The number of bytes
+    /// copied is proportional to the number of bytes freed.
     /// </remarks>
     public void Compact(IBlobOwners owners)
     {
@@ -120,7 +139,7 @@ internal sealed class Blobs
 
     private static int ClassOf(int length)
     {
-        var last = (length - 1) >> UnitShift;   // the number of units, minus 1
+        var last = (length - 1) >> UnitShift;   // the length in 8-byte units, rounded up, minus 1
         if (last < FineUnits)
             return last;
         var top = BitOperations.Log2((uint)last);
@@ -180,17 +199,18 @@ internal sealed class Blobs
     }
 
     /// <summary>
-    /// Returns the number of blocks for a new chunk. One new chunk per size class adds up to less free space than <see cref="Compact"/>
-    /// tolerates, so compaction always finds a class that it can improve.
+    /// Returns the number of blocks for a new chunk of the given size class. Chunks are small enough that even an almost empty one in every
+    /// class stays below the free space threshold of <see cref="Compact"/>. Otherwise compaction could be unable to reach that threshold.
     /// </summary>
     private int NewChunkBlocks(int sizeClass)
     {
         var units = UnitsOf(sizeClass);
-        var addressable = UnitMask / units + 1;   // a place only has to reach the start of the last block
+        // The most blocks that Blob.Place can address within one chunk. Only the start of the last block has to be addressable.
+        var addressable = UnitMask / units + 1;
         var live = _classes[sizeClass].Live;
 
-        // Grow chunks of large blocks to large object heap size early. Otherwise, across all size classes, the garbage collector would have
-        // 50 MB of smaller chunks to move.
+        // For large blocks, quickly grow chunks big enough for the large object heap, where the garbage collector normally does not move
+        // them. Otherwise it would have to move up to 50 MB of smaller chunks across all size classes.
         var fewest = units > LargeBlockUnits ? Math.Min(live, LargeObjectUnits / units + 1) : SmallestUnits / units;
         return Math.Clamp(live / 32, Math.Max(fewest, 1), addressable);
     }
@@ -203,7 +223,8 @@ internal sealed class Blobs
         {
             if (_classes[sizeClass].Free == 0)
                 continue;
-            var unavoidable = NewChunkBlocks(sizeClass) - 1;   // an evacuation may open a chunk for a single blob
+            // Compaction may allocate a new chunk for just one moved blob, so this many free blocks do not count as waste.
+            var unavoidable = NewChunkBlocks(sizeClass) - 1;
             var waste = (long)(_classes[sizeClass].Free - unavoidable) * BlockBytes(sizeClass);
             if (waste > most)
             {
@@ -216,7 +237,7 @@ internal sealed class Blobs
 
     private void Evacuate(int number, IBlobOwners owners)
     {
-        var chunk = _chunks[number];   // a copy, since new chunks may move the table
+        var chunk = _chunks[number];   // copied, not a ref, because allocating a chunk below may resize _chunks
         var units = UnitsOf(chunk.Class);
         Unlink(number, ref _classes[chunk.Class].Open);
         for (var block = 0; block < chunk.HighWater; block++)
@@ -281,7 +302,9 @@ internal sealed class Blobs
             _chunks[chunk.Next - 1].Previous = chunk.Previous;
     }
 
-    /// <summary>Checks the slabs: every block is used, free or was never used, and the lists and sums are complete.</summary>
+    /// <summary>
+    /// Checks that every block is accounted for as used, free or never used, and that the free lists and byte totals agree with the chunks.
+    /// </summary>
     public void CheckInvariants()
     {
         var live = 0;

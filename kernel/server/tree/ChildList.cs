@@ -1,16 +1,16 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The children of a znode in the order of their creation, and the totals of everything below it.</summary>
+/// <summary>The head of a znode's linked list of children, in creation order, together with size totals for its descendants.</summary>
 internal struct ChildList : ISlot
 {
     public int First;
     public int Last;
     public int Count;
-    /// <summary>The number of znodes below, at any depth.</summary>
+    /// <summary>The number of descendants, at any depth.</summary>
     public int Descendants;
-    /// <summary>The size of the data of these znodes, in bytes.</summary>
+    /// <summary>The total data size of all descendants, in bytes.</summary>
     public long DataBytes;
-    /// <summary>The size of the names of the children, in bytes.</summary>
+    /// <summary>The total length of the direct children's names, in bytes.</summary>
     public long NameBytes;
     public int Next;
 

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Trees;
 
 /// <summary>The rules for deleting unused containers and expired TTL znodes (docs/semantics.md#containers-and-ttls).</summary>
 /// <remarks>
-/// They are checked twice: by the leader with its own clock and settings, to find znodes, and when the deletion is applied, with the
-/// entry's time and no settings. Between the two, a child may have been created or the data may have been set.
+/// The rules are checked twice. The leader uses its own clock and settings to choose znodes to delete. Each member checks again when it
+/// applies the deletion, using only the log entry's timestamp, because a client may have added a child or set the data in between.
 /// </remarks>
 internal static class ContainerRules
 {
@@ -28,17 +28,19 @@ internal static class ContainerRules
         && (EphemeralType.IsTtl(tree.OwnerOf(slot)) || WasUsed(tree, slot) || IsOlder(tree, slot, now, neverUsed));
 
     /// <summary>
-    /// Whether a znode is a container that must not be cleaned up, because its data was set after its creation and is not empty.
+    /// Whether the given znode is a container that is exempt from cleanup, because a client stored non-empty data in it with setData.
     /// </summary>
     /// <remarks>
-    /// Data passed to create does not count, because some clients give every znode a default, such as their address. Neither does data that
-    /// was set before the last child expired: Curator's PersistentTtlNode is such a container.
+    /// Data passed to create does not count, because some clients give every znode default data, such as their address. Data also does not
+    /// count once the container's last child has expired by TTL, because Curator's PersistentTtlNode relies on the container being deleted
+    /// then.
     /// </remarks>
     public static bool KeepsData(Tree tree, int slot)
     {
         if (tree.IsExpiredContainer(slot))
             return false;
-        // A multi can create and set with one zxid, and the version can wrap.
+        // Neither check detects setData by itself: the version can wrap around to 0, and mzxid equals czxid if one multi both created the
+        // znode and set its data.
         var wasSet = tree.VersionOf(slot) != 0 || tree.MzxidOf(slot) != tree.CzxidOf(slot);
         return wasSet && tree.OwnerOf(slot) == EphemeralType.Container && !tree.DataOf(slot, out _).IsEmpty;
     }

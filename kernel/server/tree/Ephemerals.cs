@@ -2,25 +2,27 @@ namespace Quorate.Kernel.Trees;
 
 /// <summary>The ephemeral znodes of each session, in the order of their creation.</summary>
 /// <remarks>
-/// They are in a separate table, because few znodes are ephemeral. An ephemeral has the number of its entry in
-/// <see cref="Znode.Children"/>, counted down from −2.
+/// The list links are kept in this table rather than in every znode, because few znodes are ephemeral. An ephemeral has no children, so its
+/// <see cref="Znode.Children"/> field is reused to point here: entry n is stored as −2 − n.
 /// </remarks>
 internal sealed class Ephemerals
 {
-    /// <summary>An ephemeral's entry in the list of its session.</summary>
+    /// <summary>A node in a session's doubly linked list of ephemerals.</summary>
     internal struct Place : ISlot
     {
         public int Znode;
         public int Row;
         public int Previous;
         public int Next;
-        /// <summary>Increases within a session in the order of creation.</summary>
+        /// <summary>
+        /// The ephemeral's creation order within its session. Snapshots store it, so that the list order can be restored.
+        /// </summary>
         public long Ordinal;
 
         int ISlot.Next { readonly get => Next; set => Next = value; }
     }
 
-    /// <summary>A session with ephemerals.</summary>
+    /// <summary>The head of one session's list of ephemerals.</summary>
     private struct Row : IHashed
     {
         public SessionId Session;
@@ -52,7 +54,7 @@ internal sealed class Ephemerals
 
     public int Count => _places.Live;
 
-    /// <summary>The memory of the table, in bytes.</summary>
+    /// <summary>The memory used by the table, in bytes.</summary>
     public long RetainedBytes => _places.RetainedBytes + _rows.RetainedBytes + _chains.RetainedBytes;
 
     /// <summary>Returns the oldest ephemeral of a session, or <see cref="Tree.None"/>.</summary>
@@ -75,14 +77,17 @@ internal sealed class Ephemerals
         return row == Tree.None ? 0 : _rows[row].Count;
     }
 
-    /// <summary>Returns an ephemeral's ordinal among those of its session.</summary>
+    /// <summary>Returns the number that orders the given ephemeral by creation among its session's ephemerals.</summary>
     public long OrdinalOf(int slot) => _places[PlaceOf(slot)].Ordinal;
 
-    /// <summary>A copy of an ephemeral's entry, with which <see cref="Restore"/> can undo <see cref="Remove"/>.</summary>
+    /// <summary>
+    /// Returns a copy of the given ephemeral's list node. Pass it to <see cref="Restore"/> to undo a <see cref="Remove"/>.
+    /// </summary>
     public Place this[int slot] => _places[PlaceOf(slot)];
 
     /// <summary>
-    /// Returns the sessions with ephemerals. The session with the most ephemerals is first, so that a truncated list still shows a leak.
+    /// Returns the sessions that own ephemerals. The one with the most comes first, so that a session that leaks ephemerals is visible even
+    /// if the output is truncated.
     /// </summary>
     public SessionId[] Owners()
     {
@@ -100,14 +105,17 @@ internal sealed class Ephemerals
         return owners;
     }
 
-    /// <summary>Adds a new ephemeral after the others of its session.</summary>
+    /// <summary>Appends a newly created ephemeral to its session's list.</summary>
     public void Add(int slot)
     {
         var row = Find(_slots[slot].EphemeralOwner);
         Add(slot, row == Tree.None ? 0 : _places[_rows[row].Last].Ordinal + 1);
     }
 
-    /// <summary>Adds an ephemeral with its saved ordinal; returns false if that ordinal is not the highest of the session.</summary>
+    /// <summary>
+    /// Appends an ephemeral with the given ordinal to its session's list. Returns false if the list is now out of order and needs
+    /// <c>Sort</c>, which can happen while a snapshot is loaded.
+    /// </summary>
     public bool Add(int slot, long ordinal)
     {
         var session = _slots[slot].EphemeralOwner;
@@ -140,7 +148,7 @@ internal sealed class Ephemerals
         _places.Return(number);
     }
 
-    /// <summary>Undoes the last removal: the same entry, between the same neighbours.</summary>
+    /// <summary>Undoes the most recent <c>Remove</c>, putting the ephemeral back at its previous position in its session's list.</summary>
     public void Restore(int slot, in Place place)
     {
         var session = _slots[slot].EphemeralOwner;
@@ -155,7 +163,9 @@ internal sealed class Ephemerals
         Link(number);
     }
 
-    /// <summary>Sorts a session's ephemerals by their ordinals, after they were added in any order.</summary>
+    /// <summary>
+    /// Sorts a session's ephemerals into creation order. This is needed after loading a snapshot, which stores them in arbitrary order.
+    /// </summary>
     public void Sort(SessionId session)
     {
         ref var row = ref _rows[Find(session)];
@@ -173,7 +183,8 @@ internal sealed class Ephemerals
         row.Count = 0;
         foreach (var place in places)
         {
-            // In a backup, ephemerals that an earlier build has imported as TTL znodes all have the ordinal 0.
+            // Make the ordinals unique. Earlier builds imported some ephemerals as TTL znodes by mistake, and in their backups all of those
+            // have ordinal 0.
             if (_places[place].Ordinal == 0)
                 _places[place].Ordinal = row.Count;
             _places[place].Previous = row.Last;
@@ -182,7 +193,7 @@ internal sealed class Ephemerals
         }
     }
 
-    /// <summary>Releases the memory of free entries. No removal can be undone afterwards.</summary>
+    /// <summary>Releases the memory of unused list nodes. Earlier removals can no longer be undone with <c>Restore</c> afterward.</summary>
     public void Compact()
     {
         _places.Compact();
@@ -220,7 +231,7 @@ internal sealed class Ephemerals
 
     private uint HashOf(SessionId session) => (uint)Hash64.Bits((ulong)session.Value ^ _key);
 
-    /// <summary>Checks the lists against the znodes.</summary>
+    /// <summary>Checks that each session's list of ephemerals is correctly linked and agrees with the znodes' owners.</summary>
     public void CheckInvariants()
     {
         var rows = 0;

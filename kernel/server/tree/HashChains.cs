@@ -6,7 +6,10 @@ internal interface IHashed : ISlot
     uint Hash { get; }
 }
 
-/// <summary>Hash buckets whose chains link the slots of a slab. The caller walks a chain and compares the elements.</summary>
+/// <summary>
+/// A chained hash table whose elements live in a slab and are linked by slot number. It does not compare keys: the caller walks a bucket's
+/// chain and compares the elements itself.
+/// </summary>
 /// <remarks>
 /// This is linear hashing: every addition beyond one element per bucket splits a single bucket. So a table of any size grows by moving a
 /// few links at a time, and no step pays for a complete rehash. Nothing observable depends on the order of the buckets. The first chunk
@@ -17,14 +20,14 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
     private const int Shift = 12, ChunkHeads = 1 << Shift, Mask = ChunkHeads - 1;
     private const int FirstLevel = 6;
 
-    private int[][] _chunks = [new int[1 << FirstLevel]];   // slot + 1; 0 is an empty bucket
+    private int[][] _chunks = [new int[1 << FirstLevel]];   // each bucket's first slot plus 1; 0 if the bucket is empty
     private int _level = FirstLevel;                    // 1 << level buckets existed when the current round of splits began
     private int _split;                                 // the next bucket to split
 
-    /// <summary>The number of slots in the buckets.</summary>
+    /// <summary>The number of elements in the hash table.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The memory of the buckets, in bytes.</summary>
+    /// <summary>The memory used by the buckets, in bytes.</summary>
     public long RetainedBytes => ((1L << _level) + _split) * sizeof(int);
 
     /// <summary>Returns the first slot in a hash's bucket, or <see cref="Tree.None"/>; <see cref="ISlot.Next"/> links the others.</summary>
@@ -36,21 +39,26 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
         Reserve(++Count);
     }
 
-    /// <summary>Adds buckets for a number of slots. That costs little while the buckets are empty.</summary>
+    /// <summary>
+    /// Grows the table to at least <paramref name="count"/> buckets. This is cheapest before elements are added, because none have to be
+    /// moved.
+    /// </summary>
     public void Reserve(int count)
     {
         while (count > (1 << _level) + _split)
             Split();
     }
 
-    /// <summary>Removes the buckets beyond a number of slots, and releases their chunks.</summary>
+    /// <summary>
+    /// Shrinks the table to <paramref name="count"/> buckets, but not below its initial size, and releases the unused memory.
+    /// </summary>
     public void Shrink(int count)
     {
         while ((1 << _level) + _split > Math.Max(count, 1 << FirstLevel))
             Merge();
     }
 
-    /// <summary>Compacts the slab, and removes the buckets of the slots that it has released.</summary>
+    /// <summary>Compacts the underlying slab, and shrinks the hash table to fit the remaining elements.</summary>
     public void Compact()
     {
         slots.Compact();
@@ -72,7 +80,9 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
         Count--;
     }
 
-    /// <summary>Empties all buckets. The cost depends on their current number, not on the largest that the table ever had.</summary>
+    /// <summary>
+    /// Removes all elements. Only the buckets currently in use are cleared, so this stays cheap even if the table was once much larger.
+    /// </summary>
     public void Clear()
     {
         for (int chunk = 0, left = (1 << _level) + _split; left > 0; chunk++, left -= ChunkHeads)
@@ -97,7 +107,7 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
         head = slot + 1;
     }
 
-    /// <summary>Undoes the last split.</summary>
+    /// <summary>Removes the last bucket by merging it back into the bucket that it was split from.</summary>
     private void Merge()
     {
         if (_split == 0)

@@ -1,14 +1,18 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The index of znodes by full path. A lookup reads a single bucket. The root, which has two names, is not in it.</summary>
-/// <remarks>Each server chooses the key, so that clients cannot construct paths that collide. Nothing observable depends on it.</remarks>
+/// <summary>
+/// A hash index of znodes by full path. The root is not indexed, because the caller handles both of its spellings, "" and "/".
+/// </summary>
+/// <remarks>
+/// Each server chooses its own hash seed, so that clients cannot construct colliding paths. No observable behavior depends on the seed.
+/// </remarks>
 internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
 {
     private readonly HashChains<Znode> _chains = new(slots);
 
     public int Count => _chains.Count;
 
-    /// <summary>The memory of the index, in bytes.</summary>
+    /// <summary>The memory used by the index, in bytes.</summary>
     public long RetainedBytes => _chains.RetainedBytes;
 
     /// <summary>Finds the slot of a path, or <see cref="Tree.None"/>.</summary>
@@ -61,7 +65,7 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
 
     public void Remove(int slot) => _chains.Remove(slot);
 
-    /// <summary>Releases the memory of free slots of znodes, and of their buckets.</summary>
+    /// <summary>Releases the memory of unused znode slots, and shrinks the index to match.</summary>
     public void Compact() => _chains.Compact();
 
     private uint HashOf(ReadOnlySpan<byte> path) => new Hash64.Prefixes(key).Of(path);

@@ -2,16 +2,19 @@ using System.Buffers;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The rules for paths as UTF-8 bytes (docs/semantics.md#paths), and the suffixes of sequential names.</summary>
+/// <summary>Validates and splits UTF-8 znode paths (docs/semantics.md#paths), and formats the suffixes of sequential znodes.</summary>
 /// <remarks>
-/// ZooKeeper checks decoded UTF-16. There malformed bytes become U+FFFD, which is forbidden, and so is every surrogate. So a valid path is
-/// well-formed UTF-8 without four-byte sequences, and the bytes can be checked directly.
+/// ZooKeeper validates paths after decoding them to UTF-16. It rejects surrogates, and also U+FFFD, which malformed bytes decode to. A
+/// valid path is therefore well-formed UTF-8 without four-byte sequences, and can be checked without converting it to a string.
 /// </remarks>
 internal static class Paths
 {
     private const int SuffixLengthMax = 11;   // a minus sign and ten digits
 
-    /// <summary>Checks a path completely. Used for setData, setACL and check, and for the final path of a create.</summary>
+    /// <summary>
+    /// Whether the given path satisfies all of ZooKeeper's path rules. Used for setData, setACL and check, and for a create after any
+    /// sequence suffix has been appended.
+    /// </summary>
     public static bool IsValid(ReadOnlySpan<byte> path)
     {
         if (path.IsEmpty || path[0] != '/')
@@ -26,28 +29,37 @@ internal static class Paths
     }
 
     /// <summary>
-    /// Whether a stored path can be that of a znode with a parent. Its characters are not checked, because older versions of ZooKeeper
-    /// allowed more of them.
+    /// Whether a path read from a snapshot or log has the form of a non-root path. Its characters are not validated, because older
+    /// ZooKeeper versions allowed some that are now forbidden.
     /// </summary>
     public static bool IsChild(ReadOnlySpan<byte> path) => path is [(byte)'/', not (byte)'/', ..] and not [.., (byte)'/'];
 
-    /// <summary>Whether a path ends with ten digits, as that of a sequential znode does. Znodes have no sequential flag.</summary>
+    /// <summary>
+    /// Whether the given path ends with ten digits. This is the only way to recognize a sequential znode, because the sequential flag is
+    /// not stored.
+    /// </summary>
     public static bool HasSuffix(ReadOnlySpan<byte> path) =>
         path.Length > 10 && !path[^10..].ContainsAnyExceptInRange((byte)'0', (byte)'9');
 
-    /// <summary>Checks the requested path of a create, before the parent is searched.</summary>
+    /// <summary>
+    /// The preliminary path check of a create, made before the parent is looked up. Full validation with <c>IsValid</c> comes later.
+    /// </summary>
     public static bool MayBeCreated(ReadOnlySpan<byte> path) => path.Contains((byte)'/') && !path.Contains((byte)0);
 
-    /// <summary>Checks the path of a delete: like that of a create, and system znodes cannot be deleted.</summary>
+    /// <summary>The path check of a delete: the path must contain a slash and no NUL, and must not be a system znode.</summary>
     public static bool MayBeDeleted(ReadOnlySpan<byte> path) => MayBeCreated(path) && !SystemNodes.IsReserved(path);
 
-    /// <summary>Returns everything before the last slash. It is empty, which is the root, for a path of one component.</summary>
+    /// <summary>
+    /// Returns the parent path: everything before the last slash. For a top-level znode the result is empty, which denotes the root.
+    /// </summary>
     public static ReadOnlySpan<byte> Parent(ReadOnlySpan<byte> path) => path[..Math.Max(path.LastIndexOf((byte)'/'), 0)];
 
     /// <summary>Returns everything after the last slash.</summary>
     public static ReadOnlySpan<byte> Name(ReadOnlySpan<byte> path) => path[(path.LastIndexOf((byte)'/') + 1)..];
 
-    /// <summary>Appends the suffix of a sequential name: at least ten characters, padded with zeros, including a minus sign.</summary>
+    /// <summary>
+    /// Appends a sequential znode's suffix, zero-padded to ten characters like Java's %010d. A minus sign counts toward the ten.
+    /// </summary>
     public static void AppendSuffix(Arena arena, int number)
     {
         Span<byte> suffix = stackalloc byte[SuffixLengthMax];
@@ -60,7 +72,7 @@ internal static class Paths
     {
         if (name.IsEmpty || name.SequenceEqual("."u8) || name.SequenceEqual(".."u8))
             return false;
-        while (name is [>= 0x20 and < 0x7F, ..])   // most names need no decoding
+        while (name is [>= 0x20 and < 0x7F, ..])   // fast path: printable ASCII needs no UTF-8 decoding
             name = name[1..];
         while (!name.IsEmpty)
         {

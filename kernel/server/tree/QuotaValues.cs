@@ -2,9 +2,11 @@ using System.Buffers.Text;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The numbers in the text of a quota's limits or stats; −1 for missing ones (docs/semantics.md#quotas).</summary>
-/// <param name="Count">The soft limit of znodes, or their number.</param>
-/// <param name="Bytes">The soft limit of data bytes, or their number.</param>
+/// <summary>
+/// The values parsed from a quota's zookeeper_limits or zookeeper_stats znode. A missing value is −1 (docs/semantics.md#quotas).
+/// </summary>
+/// <param name="Count">The soft limit on the znode count or, in stats, the current count.</param>
+/// <param name="Bytes">The soft limit on data bytes or, in stats, the current size.</param>
 /// <param name="CountHardLimit">The hard limit of znodes.</param>
 /// <param name="ByteHardLimit">The hard limit of data bytes.</param>
 internal readonly record struct QuotaValues(long Count, long Bytes, long CountHardLimit, long ByteHardLimit)
@@ -13,7 +15,8 @@ internal readonly record struct QuotaValues(long Count, long Bytes, long CountHa
     public const int StatsLengthMax = 2 * 20 + 13;
 
     /// <summary>
-    /// Reads <c>key=value</c> pairs between commas and semicolons. A second "=" ends a value; a value that is not a number becomes −1.
+    /// Parses <c>key=value</c> pairs separated by commas or semicolons. Anything from a pair's second "=" on is ignored, and a non-numeric
+    /// value becomes −1.
     /// </summary>
     public static QuotaValues Parse(ReadOnlySpan<byte> text)
     {
@@ -38,7 +41,7 @@ internal readonly record struct QuotaValues(long Count, long Bytes, long CountHa
         return values;
     }
 
-    /// <summary>Writes stats as text.</summary>
+    /// <summary>Formats quota usage as "count=N,bytes=M", the content of a zookeeper_stats znode.</summary>
     /// <returns>The length of the text.</returns>
     public static int WriteStats(Span<byte> text, long count, long bytes)
     {

@@ -1,11 +1,13 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>Limits and counters of subtrees, which clients keep in znodes below /zookeeper/quota (docs/semantics.md#quotas).</summary>
+/// <summary>
+/// Enforces ZooKeeper's subtree quotas, whose limits and usage are stored in znodes below /zookeeper/quota (docs/semantics.md#quotas).
+/// </summary>
 /// <remarks>
-/// All replicated state is in those znodes. A quota is active while its limits znode exists; its counters are the text in its stats znode,
-/// which is updated in place. So snapshots and undo need nothing special for quotas. This class has the number of limits znodes, so that a
-/// tree without quotas has no cost, and the quotas as they were before the current transaction. All operations of the transaction are
-/// checked against these saved quotas, so together they may exceed a limit.
+/// A quota is active while its zookeeper_limits znode exists, and its usage is the text in its zookeeper_stats znode. All replicated state
+/// is in those znodes, so snapshots and rollbacks need no special handling. This class counts the active quotas, to skip all work if there
+/// are none. It also saves each quota as it was before the current transaction. Every operation of a multi is checked against those saved
+/// values, so the operations together may exceed a limit.
 /// </remarks>
 internal sealed class Quotas
 {
@@ -16,7 +18,7 @@ internal sealed class Quotas
         public bool HasStats;
         public QuotaValues Limits;
         public QuotaValues Stats;
-        public int Above;   // a saved quota whose subtree is known to contain this one
+        public int Above;   // a saved quota on an ancestor path, whose prefix need not be compared again
         public uint Hash;
         public int Next;
 
@@ -46,8 +48,11 @@ internal sealed class Quotas
 
     public int Active { get; private set; }
 
-    /// <summary>Whether the nearest quota at or above the path permits this growth, by its hard limits before the transaction.</summary>
-    /// <remarks>A number that does not change is not checked, even if it already exceeds its limit.</remarks>
+    /// <summary>
+    /// Whether the given growth stays within the hard limits of the nearest quota at or above the path. Uses the limits and usage from
+    /// before the current transaction.
+    /// </summary>
+    /// <remarks>The znode count or byte size is checked only if it changes, even if it already exceeds its limit.</remarks>
     public bool Allows(ReadOnlySpan<byte> path, long countDelta, long bytesDelta)
     {
         if (Active == 0 && _saved.Live == 0)
@@ -63,16 +68,23 @@ internal sealed class Quotas
             && IsWithin(quota.Stats.Bytes, bytesDelta, quota.Limits.ByteHardLimit);
     }
 
-    /// <summary>Records that a znode was added to the tree, for any reason.</summary>
+    /// <summary>
+    /// Updates the count of active quotas when a znode is added to the tree, whether by a create, a rollback or a snapshot load.
+    /// </summary>
     internal void Entered(ReadOnlySpan<byte> path) => Active += IsLimits(path) ? 1 : 0;
 
-    /// <summary>Records that a znode was removed from the tree, for any reason.</summary>
+    /// <summary>Updates the count of active quotas when a znode is removed from the tree, whether by a delete or a rollback.</summary>
     internal void Left(ReadOnlySpan<byte> path) => Active -= IsLimits(path) ? 1 : 0;
 
-    /// <summary>Begins a transaction: until <see cref="Forget"/>, the previous state of changed quotas is kept.</summary>
+    /// <summary>
+    /// Begins a transaction. Until <see cref="Forget"/> is called, each quota's original state is saved before it is first changed.
+    /// </summary>
     internal void Begin() => _remembers = true;
 
-    /// <summary>Keeps the previous state of a quota, if a change of this znode is the first in the transaction to alter it.</summary>
+    /// <summary>
+    /// Call this before changing the znode at the given path. If it is a quota's limits or stats znode, the quota's state is saved, once
+    /// per transaction.
+    /// </summary>
     internal void Remember(ReadOnlySpan<byte> path)
     {
         if (!_remembers)
@@ -83,7 +95,7 @@ internal sealed class Quotas
             RememberSubtree(path[SystemNodes.Quota.Length..^Stats.Length]);
     }
 
-    /// <summary>Ends the transaction.</summary>
+    /// <summary>Ends the transaction and discards the saved quotas.</summary>
     internal void Forget()
     {
         _remembers = false;
@@ -94,9 +106,12 @@ internal sealed class Quotas
         _subtrees.Clear();
     }
 
-    /// <summary>Handles a client's new znode: new stats are counted from the tree, and the nearest quota gets another znode.</summary>
+    /// <summary>
+    /// Adds a newly created znode to the usage of the nearest enclosing quota. If it is itself a zookeeper_stats znode, first replaces its
+    /// data with the actual usage of its subtree.
+    /// </summary>
     /// <remarks>
-    /// For stats inside of a quota's own subtree, the size is that of the data that the client sent, as in ZooKeeper, not of the text that
+    /// As in ZooKeeper, a stats znode that is itself covered by a quota is charged for the data that the client sent, not for the text that
     /// replaced it.
     /// </remarks>
     internal void Created(int slot, int dataLength)
@@ -108,21 +123,24 @@ internal sealed class Quotas
             AddToStats(path, 1, dataLength);
     }
 
-    /// <summary>Handles the deletion of a znode.</summary>
+    /// <summary>Subtracts a deleted znode from the usage of the nearest enclosing quota.</summary>
     internal void Deleted(ReadOnlySpan<byte> path, int dataLength)
     {
         if (Active > 0)
             AddToStats(path, -1, -dataLength);
     }
 
-    /// <summary>Handles data that a client set.</summary>
+    /// <summary>Adds a znode's change in data size to the usage of the nearest enclosing quota.</summary>
     internal void DataSet(ReadOnlySpan<byte> path, int growth)
     {
         if (Active > 0)
             AddToStats(path, 0, growth);
     }
 
-    /// <summary>Counts the stats of all quotas at or above a path again; for a stats znode, those at or above its subtree.</summary>
+    /// <summary>
+    /// Recomputes the usage of every quota at or above the given path. If the path is a zookeeper_stats znode, starts from the subtree that
+    /// it describes instead.
+    /// </summary>
     internal void RecountAbove(ReadOnlySpan<byte> path)
     {
         if (_tree.ChildCountOf(_tree.Find(SystemNodes.Quota)) == 0)
@@ -137,10 +155,12 @@ internal sealed class Quotas
         }
     }
 
-    /// <summary>Whether a path is that of a limits znode of a quota.</summary>
+    /// <summary>Whether the given path is a quota's zookeeper_limits znode.</summary>
     internal static bool IsLimits(ReadOnlySpan<byte> path) => IsQuotaZnode(path, Limits);
 
-    /// <summary>Whether a path is that of the limits or the stats of a quota.</summary>
+    /// <summary>
+    /// Whether the given path is a quota's zookeeper_limits or zookeeper_stats znode, whose data is parsed as quota values.
+    /// </summary>
     internal static bool HasText(ReadOnlySpan<byte> path) => IsLimits(path) || IsQuotaZnode(path, Stats);
 
     private static bool IsWithin(long used, long delta, long limit) => delta == 0 || limit < 0 || used + delta <= limit;
@@ -150,8 +170,8 @@ internal sealed class Quotas
         && path[SystemNodes.Quota.Length] == '/';
 
     /// <summary>
-    /// Whether a path is that of the stats of a quota, or of the stats of the root. The root has no quota, but its stats are counted when
-    /// they are created.
+    /// Whether the given path is a zookeeper_stats znode, including the one directly below /zookeeper/quota. That one describes the root,
+    /// which cannot have a quota, but it is still filled in when it is created.
     /// </summary>
     private static bool IsStats(ReadOnlySpan<byte> path) =>
         IsQuotaZnode(path, Stats)
@@ -188,8 +208,13 @@ internal sealed class Quotas
         _tree.Overwrite(slot, text[..QuotaValues.WriteStats(text, count, bytes)]);
     }
 
-    /// <summary>Returns the length of the deepest path at or above <paramref name="path"/> that has an active quota, or 0.</summary>
-    /// <remarks>Each level hashes and compares only its own name, so the cost is that of the path, however deep it is.</remarks>
+    /// <summary>
+    /// Finds the nearest znode at or above <paramref name="path"/> that has an active quota. Returns the length of its path, or 0 if there
+    /// is none.
+    /// </summary>
+    /// <remarks>
+    /// Each path component is hashed and compared incrementally, so the cost is linear in the path length, not quadratic.
+    /// </remarks>
     /// <param name="path">The path.</param>
     /// <param name="former">Whether to use the quotas as they were before the current transaction.</param>
     private int Nearest(ReadOnlySpan<byte> path, bool former)
@@ -199,7 +224,9 @@ internal sealed class Quotas
         var above = Tree.None;
         var inTree = new Hash64.Prefixes(_key);
         var inSaved = new Hash64.Prefixes(_key);
-        var folder = _tree.Find(SystemNodes.Quota);   // the quota znode for this level; if missing, no quota exists below
+        // The znode under /zookeeper/quota that mirrors the current path prefix. If it is missing, the tree has no deeper quota on this
+        // path.
+        var folder = _tree.Find(SystemNodes.Quota);
         _path.Clear();
         _path.Append(SystemNodes.Quota);
         for (int start = 0, end; start < path.Length && (former || folder != Tree.None); start = end)
@@ -264,8 +291,8 @@ internal sealed class Quotas
     private int FindSaved(ReadOnlySpan<byte> subtree) => _saved.Live == 0 ? Tree.None : FindSaved(subtree, HashOf(subtree), Tree.None);
 
     /// <summary>
-    /// Finds the saved quota of a subtree. <paramref name="above"/> is a saved quota that contains the subtree, or none. Their common bytes
-    /// are compared only once in a transaction.
+    /// Finds the quota saved for the given subtree in this transaction. <paramref name="above"/> is the saved quota of an ancestor, or
+    /// <c>Tree.None</c>. It lets repeated lookups skip comparing the ancestor's path prefix.
     /// </summary>
     private int FindSaved(ReadOnlySpan<byte> subtree, uint hash, int above)
     {

@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A map of numbers in which each maps to itself until it is set. Only the chunks in which a number was set take memory.</summary>
+/// <summary>
+/// An int-to-int map that starts as the identity mapping. It allocates memory in chunks, and only for ranges in which a value was changed.
+/// </summary>
 internal sealed class Renumbering
 {
     private const int Shift = 10, ChunkNumbers = 1 << Shift, Mask = ChunkNumbers - 1;
@@ -28,7 +30,9 @@ internal sealed class Renumbering
         }
     }
 
-    /// <summary>Removes the highest number in use. If it is the first number of a chunk, the chunk is released.</summary>
+    /// <summary>
+    /// Drops <paramref name="number"/>, which must be the highest key in use, and frees its chunk if no lower key belongs to it.
+    /// </summary>
     public void RemoveLast(int number)
     {
         if ((number & Mask) != 0 || number >> Shift >= _offsets.Length || _offsets[number >> Shift] is null)

@@ -2,32 +2,36 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A slab that gives all memory of its free slots back, in small steps. To do so, it gives elements new numbers.</summary>
+/// <summary>
+/// A slab that can release the memory of free slots incrementally, by moving elements to lower slots. Moved elements change their slot
+/// numbers.
+/// </summary>
 /// <remarks>
-/// Each group of slots has its own free list, and the lowest group with a free slot is filled first. So an element that is moved out of the
-/// last group goes far down, and is seldom moved again.
+/// Each group of slots has its own free list, and the lowest group with a free slot is filled first. An element moved out of the last group
+/// therefore lands in a low slot, and rarely has to be moved again.
 /// </remarks>
 internal sealed class ShrinkingSlab<T> where T : struct, ISlot
 {
     private const int GroupSlots = 1024;
 
     private readonly List<int> _firstFree = [];   // the first free slot of each group
-    private int _lowestOpen;                      // no group below it has a free slot
+    private int _lowestOpen;                      // all groups before this index are full
 
-    /// <summary>The slots. Take and return them only through this class.</summary>
+    /// <summary>The underlying slab. Allocate and free slots only through this class, which keeps its own free lists.</summary>
     public Slab<T> Slots { get; } = new();
 
     /// <summary>The number of free slots.</summary>
     public int Free { get; private set; }
 
     /// <summary>
-    /// Whether enough slots are free for <see cref="Shrink"/>. Some free slots stay, so that a steady load moves nothing.
+    /// Whether enough slots are free to call <see cref="Shrink"/>. The threshold leaves some slack, so that a steady workload does not keep
+    /// moving elements.
     /// </summary>
     public bool CanShrink => Free > GroupSlots + Slots.HighWater / 32;
 
     public ref T this[int slot] => ref Slots[slot];
 
-    /// <summary>Takes a free slot. It keeps its old content.</summary>
+    /// <summary>Allocates a slot. Its previous content is not cleared.</summary>
     public int Take()
     {
         if (Free == 0)
@@ -49,7 +53,7 @@ internal sealed class ShrinkingSlab<T> where T : struct, ISlot
         Free++;
     }
 
-    /// <summary>Releases the last group.</summary>
+    /// <summary>Releases the highest group of slots, after moving its elements to free slots in lower groups.</summary>
     /// <param name="move">Moves an element from its slot into another, and updates all references to it.</param>
     public void Shrink(Action<int, int> move)
     {

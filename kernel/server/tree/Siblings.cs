@@ -1,9 +1,9 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The children of each znode in the order of their creation, as links between slots.</summary>
+/// <summary>Maintains each znode's children as a doubly linked list in creation order.</summary>
 /// <remarks>
-/// The order is defined because all members must list children in the same order. A child's ordinal is one more than that of the last child
-/// before it. So the order can be restored when slots are loaded from a snapshot in any order.
+/// All members must list children in the same order. Each child therefore stores an ordinal, one higher than that of its newest sibling
+/// when it was created. The ordinals restore the order after loading a snapshot, which holds znodes in arbitrary order.
 /// </remarks>
 internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 {
@@ -11,7 +11,7 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 
     public long RetainedBytes => _lists.RetainedBytes;
 
-    /// <summary>Releases the memory of free lists.</summary>
+    /// <summary>Releases the memory of child lists that are no longer in use.</summary>
     public void Compact() => _lists.Compact();
 
     /// <summary>Returns the oldest child, or <see cref="Tree.None"/>.</summary>
@@ -66,7 +66,7 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
         return last == Tree.None ? 0 : slots[last].Ordinal + 1;
     }
 
-    /// <summary>Adds a child after all others of its parent.</summary>
+    /// <summary>Appends the given znode to its parent's list of children.</summary>
     public void Append(int child)
     {
         ref var znode = ref slots[child];
@@ -75,7 +75,9 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
         Restore(child);
     }
 
-    /// <summary>Inserts a child between its previous neighbours, which must be adjacent.</summary>
+    /// <summary>
+    /// Links a child into its parent's list, between the siblings that its own links point to. Those siblings must be adjacent.
+    /// </summary>
     public void Restore(int child)
     {
         ref readonly var znode = ref slots[child];
@@ -86,7 +88,9 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
         list.NameBytes += NameLength(znode);
     }
 
-    /// <summary>Removes a child. The child keeps the links to its neighbours, for <see cref="Restore"/>.</summary>
+    /// <summary>
+    /// Unlinks a child from its parent's list. The child keeps its own sibling links, so that <see cref="Restore"/> can undo the removal.
+    /// </summary>
     public void Remove(int child)
     {
         ref readonly var znode = ref slots[child];
@@ -102,7 +106,7 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
         parent.Children = Tree.None;
     }
 
-    /// <summary>Sorts the children of a parent by their ordinals, after they were added in any order.</summary>
+    /// <summary>Sorts the given parent's children into creation order, after they were loaded in arbitrary order.</summary>
     public void Sort(int parent)
     {
         ref var list = ref _lists[slots[parent].Children];
@@ -124,7 +128,8 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
     }
 
     /// <summary>
-    /// Returns the slot after <paramref name="slot"/> in a walk through <paramref name="top"/> and everything below it, parents first.
+    /// Returns the znode after <paramref name="slot"/> in a pre-order traversal of the subtree rooted at <paramref name="top"/>, or
+    /// <c>Tree.None</c> at the end.
     /// </summary>
     public int NextInSubtree(int slot, int top)
     {
@@ -137,11 +142,11 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 
     private int NameLength(in Znode child) => child.Path.Length - slots[child.Parent].Path.Length - 1;
 
-    /// <summary>Returns the list of a parent, which is new for its first child.</summary>
+    /// <summary>Returns the given parent's list of children, creating it if the parent has none yet.</summary>
     private ref ChildList ListFor(int parent)
     {
         ref var children = ref slots[parent].Children;
-        Invariant.Holds(children >= Tree.None);   // an ephemeral has no children
+        Invariant.Holds(children >= Tree.None);   // lower values mark ephemerals, which cannot have children
         if (children == Tree.None)
         {
             children = _lists.Take();

@@ -9,26 +9,28 @@ internal interface ISlot
     int Next { get; set; }
 }
 
-/// <summary>Structs in numbered slots, with a free list.</summary>
+/// <summary>A pool of structs that are addressed by slot number. Freed slots are reused through a free list.</summary>
 /// <remarks>
-/// The slots are in chunks, so that growth neither copies nor moves them. The exception is the first chunk, which begins small; so
-/// references to slots are invalid after a <see cref="Take"/>. The free list is last in, first out. So operations undone in reverse order
-/// find the free list as it was, and <see cref="TakeBack"/> can restore an element into its former slot. A full chunk is large enough for
-/// the large-object heap, where it is not moved, and has no references for the garbage collector to follow.
-/// <para>A slot's position equals its number until <see cref="Compact"/> moves it. Its number never changes, so links stay valid.</para>
+/// Slots are allocated in chunks, so that growing the slab does not copy them. The exception is the first chunk, which starts small and is
+/// resized, so refs to slots are invalid after a <see cref="Take"/>. The free list is last in, first out, so when operations are undone in
+/// reverse order, <see cref="TakeBack"/> can restore each element to its previous slot. For large elements such as znodes, a full chunk
+/// exceeds 85,000 bytes and goes on the large object heap, where the garbage collector normally does not move it.
+/// <para>
+/// A slot's physical position equals its number until <see cref="Compact"/> moves it. Its number never changes, so links stay valid.
+/// </para>
 /// </remarks>
 internal sealed class Slab<T> where T : struct, ISlot
 {
-    /// <summary>The free slots that <see cref="Compact"/> leaves, in addition to one for every 32 used slots.</summary>
+    /// <summary><see cref="Compact"/> keeps this many free slots allocated, plus one for every 32 used slots.</summary>
     public const int SpareSlots = 4096;
 
     private const int Shift = 10, ChunkSlots = 1 << Shift, Mask = ChunkSlots - 1, FirstSlots = 32;
 
     private T[][] _chunks = [];
     private int _free = Tree.None;
-    private int _positions;   // the number of positions: those of the used slots, and those of the free list
+    private int _positions;   // the number of slots backed by memory: those in use plus those on the free list
     private long _chunkBytes;
-    private Moves? _moves;    // null until the first compaction
+    private Moves? _moves;    // maps slot numbers to physical positions; null until compaction first moves one
 
     /// <summary>The highest slot ever used, plus 1.</summary>
     public int HighWater { get; private set; }
@@ -36,10 +38,12 @@ internal sealed class Slab<T> where T : struct, ISlot
     /// <summary>The number of used slots.</summary>
     public int Live { get; private set; }
 
-    /// <summary>The memory of the slots, free ones included, in bytes.</summary>
+    /// <summary>The memory used by the slab, including free slots, in bytes.</summary>
     public long RetainedBytes => _chunkBytes + (_moves?.RetainedBytes ?? 0);
 
-    /// <summary>The element in a slot. A free slot holds the stale content of some freed element.</summary>
+    /// <summary>
+    /// The element in the given slot. Reading a free slot is allowed, but may return the stale content of any freed element.
+    /// </summary>
     public ref T this[int slot]
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -65,7 +69,9 @@ internal sealed class Slab<T> where T : struct, ISlot
         Live--;
     }
 
-    /// <summary>Takes the slot that was freed last, which must be <paramref name="slot"/>.</summary>
+    /// <summary>
+    /// Undoes the most recent <c>Return</c> by allocating <paramref name="slot"/> again. It must be the slot that was freed last.
+    /// </summary>
     public void TakeBack(int slot)
     {
         Invariant.Holds(_free == slot);
@@ -81,8 +87,9 @@ internal sealed class Slab<T> where T : struct, ISlot
     }
 
     /// <summary>
-    /// Moves the last elements into the positions of free slots and releases their chunks, until few positions are free. Each released slot
-    /// still takes four bytes. Afterwards references to slots are invalid, and no slot can be taken back.
+    /// Releases memory by moving elements from the end of the storage into the gaps left by free slots, until few gaps remain. Slot numbers
+    /// do not change, and each released slot still takes four bytes of mapping. Afterward, refs to elements are invalid, and
+    /// <c>TakeBack</c> cannot undo earlier frees.
     /// </summary>
     public void Compact()
     {
@@ -146,15 +153,21 @@ internal sealed class Slab<T> where T : struct, ISlot
         return slot;
     }
 
-    /// <summary>The positions of the slots after a compaction. Free slots without a position are released, and form a stack.</summary>
+    /// <summary>
+    /// Maps slot numbers to physical positions and back, once compaction has moved elements. Also keeps a stack of released slots: free
+    /// slot numbers that no longer have any storage.
+    /// </summary>
     private sealed class Moves
     {
-        private int _released;   // the top of the stack, as slot + 1
+        private int _released;   // the top of the stack of released slots, plus 1; 0 if it is empty
 
-        /// <summary>The content of all released slots.</summary>
+        /// <summary>A copy of a freed element, which the indexer returns for any slot whose storage has been released.</summary>
         public T Returned;
 
-        /// <summary>The position of each slot. For a released slot it is the complement of (next released slot + 1).</summary>
+        /// <summary>
+        /// The physical position of each slot. A released slot has none, so it stores its stack link instead, as the negative value ~(next
+        /// released slot + 1).
+        /// </summary>
         public Renumbering PositionOf { get; } = new();
 
         public Renumbering SlotAt { get; } = new();

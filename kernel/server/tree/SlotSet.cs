@@ -2,8 +2,10 @@ using System.Numerics;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A set of slot numbers: one bit each, in chunks, enumerated in ascending order.</summary>
-/// <remarks>A shift of a <c>ulong</c> uses only the low six bits of its count, so a shift by a slot selects its bit in a word.</remarks>
+/// <summary>A set of slot numbers, stored as a chunked bitmap and enumerated in ascending order.</summary>
+/// <remarks>
+/// C# masks the shift count of a <c>ulong</c> to six bits, so the code shifts by the slot number without taking it modulo 64.
+/// </remarks>
 internal sealed class SlotSet
 {
     private const int ChunkShift = 16, ChunkWords = (1 << ChunkShift) / 64, InChunkMask = (1 << ChunkShift) - 1;

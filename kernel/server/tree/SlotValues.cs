@@ -21,7 +21,7 @@ internal sealed class SlotValues<T> where T : struct
 
     public int Count => _chains.Count;
 
-    /// <summary>The memory of the values, in bytes.</summary>
+    /// <summary>The memory used by the map, in bytes.</summary>
     public long RetainedBytes => _entries.RetainedBytes + _chains.RetainedBytes;
 
     /// <summary>The value of a slot. It must be set before it is read.</summary>

@@ -12,13 +12,13 @@ internal static class SystemNodes
 
     public static ReadOnlySpan<byte> Config => "/zookeeper/config"u8;
 
-    /// <summary>The ACL of the configuration: world:anyone may read, and only the super user may write.</summary>
+    /// <summary>The encoded ACL of /zookeeper/config. It grants only READ to world:anyone, so only the super user may write.</summary>
     public static ReadOnlySpan<byte> ConfigAcl => "\0\0\0\u0001\0\0\0\u0001\0\0\0\u0005world\0\0\0\u0006anyone"u8;
 
     /// <summary>Whether a path is /zookeeper or lies below it.</summary>
     public static bool Contains(ReadOnlySpan<byte> path) => path.StartsWith(ZooKeeper) && path[ZooKeeper.Length..] is [] or [(byte)'/', ..];
 
-    /// <summary>Whether a delete of this path is refused.</summary>
+    /// <summary>Whether the given path is one of the system znodes, which cannot be deleted.</summary>
     public static bool IsReserved(ReadOnlySpan<byte> path) =>
         path.SequenceEqual("/"u8) || path.SequenceEqual(ZooKeeper) || path.SequenceEqual(Quota) || path.SequenceEqual(Config);
 
@@ -30,7 +30,7 @@ internal static class SystemNodes
         Create(tree, home, Quota, AclTable.OpenToAll);
     }
 
-    /// <summary>Whether a tree has all system znodes, and none of them has an owner or a time to live.</summary>
+    /// <summary>Whether all system znodes exist in the given tree as ordinary persistent znodes.</summary>
     public static bool AreIn(Tree tree) =>
         IsPersistent(tree, "/"u8) && IsPersistent(tree, ZooKeeper) && IsPersistent(tree, Config) && IsPersistent(tree, Quota);
 

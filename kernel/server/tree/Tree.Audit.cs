@@ -13,7 +13,10 @@ internal sealed partial class Tree
         return digest;
     }
 
-    /// <summary>Checks links, counts, index, sizes, references, ephemerals and digest. Takes O(n), outside of a transaction.</summary>
+    /// <summary>
+    /// Checks that the tree's links, counts, indexes, sizes, ACL references and digest are consistent. Visits every znode, and must not be
+    /// called inside a transaction.
+    /// </summary>
     public void CheckInvariants()
     {
         Invariant.Holds(!_undo.IsOpen && _loading is null);

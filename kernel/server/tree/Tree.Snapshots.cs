@@ -2,7 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The tree as content of snapshots: written in steps while the tree changes, and loaded from records in any order.</summary>
+/// <summary>
+/// The part of the tree that writes and loads snapshots. A snapshot is written incrementally while the tree keeps changing, so loading
+/// accepts znodes in any order.
+/// </summary>
 internal sealed partial class Tree
 {
     private TreeCursor? _cursor;
@@ -12,8 +15,8 @@ internal sealed partial class Tree
     public bool IsInSnapshot => _cursor is not null;
 
     /// <summary>
-    /// Whether the snapshot has yet to write the old state of changed znodes. A <see cref="Sweep"/> would copy all of that into its sink at
-    /// once, so the next entry should wait.
+    /// Whether the snapshot in progress has a backlog of changed znodes whose old state it has not written yet. If so, delay applying the
+    /// next log entry, because its <see cref="Sweep"/> would copy the whole backlog into the write buffer at once.
     /// </summary>
     public bool IsSnapshotBehind => _cursor is { IsBehind: true };
 
@@ -22,8 +25,10 @@ internal sealed partial class Tree
 
     /// <summary>Begins a snapshot of the current state. Only one runs at a time, and it cannot begin inside a transaction.</summary>
     /// <param name="sink">Receives the records.</param>
-    /// <param name="overflowBytes">How many bytes of changing znodes may still be written to a full sink before further ones are
-    /// postponed.</param>
+    /// <param name="overflowBytes">
+    /// How many bytes of znodes that are about to change may still be written after the sink reports that it is full. Further ones are
+    /// queued.
+    /// </param>
     public void BeginSnapshot(ISnapshotSink sink, int overflowBytes = TreeCursor.OverflowBytes)
     {
         Invariant.Holds(_cursor is null && !_undo.IsOpen);
@@ -44,11 +49,16 @@ internal sealed partial class Tree
     /// <summary>Cancels the snapshot, if there is one.</summary>
     public void AbandonSnapshot() => _cursor = null;
 
-    /// <summary>Returns what a snapshot records of a znode. It stays valid until the next <see cref="Sweep"/>.</summary>
+    /// <summary>
+    /// Returns a copy of the znode fields that a snapshot stores. The path, data and ACL that it refers to stay valid until the next
+    /// <see cref="Sweep"/>.
+    /// </summary>
     internal (Znode Znode, long EphemeralOrdinal) StateOf(int slot) =>
         (_slots[slot], _slots[slot].IsEphemeral ? _ephemerals.OrdinalOf(slot) : 0);
 
-    /// <summary>Writes a znode's record, with the number that its ACL has in the snapshot.</summary>
+    /// <summary>
+    /// Writes a znode's snapshot record. <paramref name="aclNumber"/> identifies its ACL among the snapshot's ACL records.
+    /// </summary>
     /// <returns>The znode's contribution to the digest.</returns>
     internal Digest Record(in Znode znode, long ephemeralOrdinal, int aclNumber, ISnapshotSink sink)
     {
@@ -62,7 +72,9 @@ internal sealed partial class Tree
     /// <summary>Whether a slot below <see cref="HighWater"/> has a znode.</summary>
     internal bool IsLive(int slot) => !_slots[slot].IsFree;
 
-    /// <summary>Computes a znode's contribution to the digest from its stored bytes, without the summaries.</summary>
+    /// <summary>
+    /// Computes a znode's contribution to the tree digest from its stored bytes, bypassing the cached digests of long data.
+    /// </summary>
     private Digest ContributionOf(in Znode znode)
     {
         var pathKey = TreeDigest.PathKey(_blobs[znode.Path]);
@@ -70,7 +82,10 @@ internal sealed partial class Tree
         return TreeDigest.Rest(pathKey, znode, Acls.DigestKeyOf(znode.Acl)) + data;
     }
 
-    /// <summary>Loads a record of a snapshot. The first record replaces the system znodes; the tree must not have any others.</summary>
+    /// <summary>
+    /// Loads one snapshot record. The tree must be newly constructed before the first call, which removes the default system znodes because
+    /// the snapshot has its own.
+    /// </summary>
     /// <exception cref="InvalidContentException">The record is invalid.</exception>
     public void Load(ReadOnlySpan<byte> record)
     {
@@ -98,7 +113,8 @@ internal sealed partial class Tree
     public void FinishLoad()
     {
         InvalidContentException.ThrowUnless(_loading is not null && IsLive(Root), "the root is missing");
-        _index.Reserve(Count);   // an index that grows with the records would visit each znode several times, in random order
+        // Size the index up front. Growing it gradually would revisit each znode several times, in random memory order.
+        _index.Reserve(Count);
         for (var slot = Root + 1; slot < HighWater; slot++)
             if (IsLive(slot))
                 InvalidContentException.ThrowUnless(_index.TryAdd(slot), "two znodes have the same path");
@@ -119,7 +135,7 @@ internal sealed partial class Tree
         Invariant.Holds(Count == SystemNodes.Count && HighWater == SystemNodes.Count && !_undo.IsOpen && _cursor is null);
         for (var slot = HighWater - 1; slot >= Root; slot--)
             Uncreate(slot);
-        _slots.TakeBack(Root);   // reserved for the root, whose record may be at any position
+        _slots.TakeBack(Root);   // reserve the root's slot, because its record need not come first in the snapshot
         Digest = Digest.Empty;
         return new();
     }
@@ -161,21 +177,23 @@ internal sealed partial class Tree
             loading.DisorderedParents.Add(parent);
         znode.Parent = parent;
         _siblings.Append(slot);
-        var below = TotalsBelow(slot);   // of the descendants that have been linked already
+        var below = TotalsBelow(slot);   // covers the descendants linked so far; the rest add themselves later
         _siblings.AddToTotalsAbove(slot, 1 + below.Znodes, znode.Data.Size + below.DataBytes);
     }
 
-    /// <summary>Finds the parent of a znode by its path. Siblings mostly follow each other, so the last parent is tried first.</summary>
+    /// <summary>
+    /// Finds a znode's parent by path. Siblings are usually adjacent in a snapshot, so the previous znode's parent is tried first.
+    /// </summary>
     private int FindParent(int slot, int lastParent)
     {
         var path = Paths.Parent(_blobs[_slots[slot].Path]);
         return _blobs[_slots[lastParent].Path].SequenceEqual(path) ? lastParent : Find(path);
     }
 
-    /// <summary>The data that is needed until loading is complete.</summary>
+    /// <summary>Temporary state that exists only while a snapshot is being loaded.</summary>
     private sealed class Loading
     {
-        /// <summary>The ids of the loaded ACL lists, in the order of their numbers. Each has an extra reference.</summary>
+        /// <summary>The ids of the ACLs loaded so far, in snapshot order. The loader holds a reference to each until it finishes.</summary>
         public List<int> Lists { get; } = [];
 
         /// <summary>The parent of the znode that was linked last.</summary>

@@ -1,30 +1,34 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The values that the tree derives from a znode's data.</summary>
+/// <summary>Values computed from a znode's data, which the tree caches if the data is long.</summary>
 /// <param name="Digest">The part of the znode's digest contribution that depends on the data.</param>
-/// <param name="Quota">The numbers in the text, if the znode belongs to a quota.</param>
+/// <param name="Quota">The parsed quota values, if this is a quota's limits or stats znode.</param>
 internal readonly record struct DataSummary(Digest Digest, QuotaValues Quota);
 
 /// <summary>
-/// Caches the digest and quota values of long data. They are computed once, by the request that stores the data. Later requests use the
-/// summary, so their cost does not depend on data that they did not send. Summaries follow from the data, so snapshots do not contain them.
+/// The part of the tree that caches a summary (digest and parsed quota values) of long znode data. It is computed when the data is stored,
+/// so that a small request, such as a delete, never has to hash or parse a large value. Snapshots omit summaries, because they can be
+/// recomputed.
 /// </summary>
 internal sealed partial class Tree
 {
-    /// <summary>The size above which data has a summary. Shorter data is read as fast without a summary.</summary>
+    /// <summary>
+    /// The digest and quota values are cached only for data longer than this many bytes. For shorter data, recomputing them is just as
+    /// fast.
+    /// </summary>
     private const int ShortDataBytes = 256;
 
     private readonly SlotValues<Digest> _dataDigests = new();
     private readonly SlotValues<QuotaValues> _quotaValues = new();
 
-    /// <summary>Returns the numbers in the text of a quota's limits or stats.</summary>
+    /// <summary>Returns the parsed contents of the given zookeeper_limits or zookeeper_stats znode.</summary>
     internal QuotaValues QuotaValuesOf(int slot) => HasSummary(slot) ? _quotaValues[slot] : ParseQuota(slot);
 
     private Digest DataDigestOf(int slot, ulong pathKey) => HasSummary(slot) ? _dataDigests[slot] : HashData(slot, pathKey);
 
     private bool HasSummary(int slot) => _slots[slot].Data.Length > ShortDataBytes;
 
-    /// <summary>Computes the summary of data that was just stored.</summary>
+    /// <summary>Caches the digest and quota values of a znode's newly stored data, if the data is long enough.</summary>
     private void Summarize(int slot)
     {
         if (!HasSummary(slot))
@@ -51,7 +55,7 @@ internal sealed partial class Tree
             _quotaValues[slot] = summary.Quota;
     }
 
-    /// <summary>Removes the summary of data that is about to be replaced or deleted.</summary>
+    /// <summary>Removes the cached digest and quota values of a znode whose data is about to be replaced or deleted.</summary>
     private void RemoveSummary(int slot)
     {
         if (!HasSummary(slot))
@@ -66,7 +70,7 @@ internal sealed partial class Tree
 
     private QuotaValues ParseQuota(int slot) => QuotaValues.Parse(Touch(_slots[slot].Data));
 
-    /// <summary>Returns stored bytes, and counts reading all of them as work.</summary>
+    /// <summary>Returns the given blob's bytes, and charges their length to the work meter.</summary>
     private ReadOnlySpan<byte> Touch(Blob blob)
     {
         Work.Touch(blob.Size);

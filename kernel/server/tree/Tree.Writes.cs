@@ -1,13 +1,18 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The changes of znodes, with and without transactions.</summary>
+/// <summary>
+/// The part of the tree that creates, modifies and deletes znodes, optionally inside a transaction that can be rolled back.
+/// </summary>
 internal sealed partial class Tree
 {
-    /// <summary>The cversion of a new container; 0 except in simulations.</summary>
+    /// <summary>
+    /// The initial cversion of a new container, and therefore the suffix of its first sequential child. It is 0 except in simulations.
+    /// </summary>
     public int FirstSequenceNumber { get; set; }
 
     /// <summary>
-    /// Creates a znode, and updates its existing parent's cversion and pzxid. The znode gets the caller's reference to the ACL.
+    /// Creates a znode, and updates its parent's cversion and pzxid. The znode takes ownership of the caller's reference to the
+    /// reference-counted ACL.
     /// </summary>
     /// <returns>The slot of the znode.</returns>
     public int Create(
@@ -32,7 +37,10 @@ internal sealed partial class Tree
         return slot;
     }
 
-    /// <summary>Deletes a znode without children, and updates the parent's pzxid. The stored cversion counts only creates.</summary>
+    /// <summary>
+    /// Deletes a childless znode, and updates its parent's pzxid. The parent's stored cversion does not change, because it counts only
+    /// creates.
+    /// </summary>
     public void Delete(int slot, Zxid zxid)
     {
         Invariant.Holds(slot != Root && ChildCountOf(slot) == 0);
@@ -55,7 +63,7 @@ internal sealed partial class Tree
             Drop(gone);
     }
 
-    /// <summary>Sets the data. The version changes even if the data is equal.</summary>
+    /// <summary>Sets a znode's data, and increments its version even if the data is unchanged.</summary>
     public void SetData(int slot, ReadOnlySpan<byte> data, bool dataIsNull, Zxid zxid, long time)
     {
         Quotas.Remember(PathOf(slot));
@@ -71,7 +79,10 @@ internal sealed partial class Tree
         Quotas.DataSet(PathOf(slot), growth);
     }
 
-    /// <summary>Records that the expiry of a TTL child has emptied a container. Clients see no change.</summary>
+    /// <summary>
+    /// Marks a container whose last child has expired by TTL, so that it can be deleted even though it has data. The mark is not visible to
+    /// clients.
+    /// </summary>
     public void MarkExpired(int container)
     {
         Invariant.Holds(OwnerOf(container) == EphemeralType.Container && ChildCountOf(container) == 0);
@@ -86,7 +97,10 @@ internal sealed partial class Tree
             _slots[slot].Owner = EphemeralType.Container;
     }
 
-    /// <summary>Replaces the data and nothing else. The server updates its own znodes this way.</summary>
+    /// <summary>
+    /// Replaces a znode's data without changing its version, mzxid or mtime. Used for znodes that the server maintains itself, such as
+    /// quota stats.
+    /// </summary>
     internal void Overwrite(int slot, ReadOnlySpan<byte> data)
     {
         BeforeChange(slot, UndoKind.Data);
@@ -106,7 +120,7 @@ internal sealed partial class Tree
         AfterChange(slot, UndoKind.Data);
     }
 
-    /// <summary>Sets the ACL. The znode gets the caller's reference to it.</summary>
+    /// <summary>Sets a znode's ACL. The znode takes ownership of the caller's reference to the reference-counted ACL.</summary>
     public void SetAcl(int slot, int acl)
     {
         BeforeChange(slot, UndoKind.Acl);
@@ -118,8 +132,8 @@ internal sealed partial class Tree
     }
 
     /// <summary>
-    /// Sets the zxids, times, versions and the ordinal of a znode, outside of a transaction. If the ACL is replaced as well, the znode gets
-    /// the caller's reference to it.
+    /// Overwrites a znode's zxids, times, versions and sibling ordinal. Must not be called inside a transaction. If
+    /// <paramref name="replacesAcl"/> is set, also replaces the ACL, taking ownership of the caller's reference to the new one.
     /// </summary>
     internal void SetStat(int slot, in Znode stat, bool replacesAcl = false)
     {
@@ -142,7 +156,7 @@ internal sealed partial class Tree
         AfterChange(slot, UndoKind.Acl);
     }
 
-    /// <summary>Sorts the children of all znodes by their ordinals, after <see cref="SetStat"/> has changed these.</summary>
+    /// <summary>Re-sorts the children of every znode by ordinal. Call this after changing ordinals with <see cref="SetStat"/>.</summary>
     internal void SortChildren()
     {
         for (var slot = Root; slot < HighWater; slot++)
@@ -150,7 +164,10 @@ internal sealed partial class Tree
                 _siblings.Sort(slot);
     }
 
-    /// <summary>Adds a znode after its siblings. Sets its links, path and data; the other fields are given.</summary>
+    /// <summary>
+    /// Inserts a znode as its parent's last child, and returns its slot. The parent, Stat fields, owner and ACL are copied from
+    /// <paramref name="znode"/>.
+    /// </summary>
     internal int Insert(in Znode znode, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, bool dataIsNull)
     {
         var slot = _slots.Take();
@@ -223,7 +240,7 @@ internal sealed partial class Tree
     {
         ref var znode = ref _slots[entry.Slot];
         ref readonly var before = ref entry.Before;
-        znode.Owner = before.Owner;   // new data and new children clear the mark of an expired container
+        znode.Owner = before.Owner;   // a setData or a new child may have changed ExpiredContainer to Container
         switch (entry.Kind)
         {
             case UndoKind.Children:
@@ -273,7 +290,10 @@ internal sealed partial class Tree
         AddToIndexes(slot);
     }
 
-    /// <summary>Before each change: writes the old state to the snapshot and the undo log, and subtracts it from the digest.</summary>
+    /// <summary>
+    /// Must be called before a znode is changed. Saves its old state to any snapshot in progress and to the undo log, and subtracts that
+    /// state from the tree digest.
+    /// </summary>
     private void BeforeChange(int slot, UndoKind kind)
     {
         _cursor?.BeforeChange(slot);
@@ -288,7 +308,9 @@ internal sealed partial class Tree
     /// <summary>Must be called after any change: adds the new state to the digest.</summary>
     private void AfterChange(int slot, UndoKind kind) => Digest += Contribution(slot, kind);
 
-    /// <summary>Returns the part of a znode's contribution that a change of this kind can alter.</summary>
+    /// <summary>
+    /// Returns the part of a znode's digest that the given kind of change can affect. The data digest is omitted for child and ACL changes.
+    /// </summary>
     private Digest Contribution(int slot, UndoKind kind)
     {
         ref readonly var znode = ref _slots[slot];
@@ -311,7 +333,7 @@ internal sealed partial class Tree
             _dropped.Add(old);
     }
 
-    /// <summary>Adds the growth of a znode's data to all sums.</summary>
+    /// <summary>Adds a change in a znode's data size to the tree's total size and to the subtree totals of its ancestors.</summary>
     private void Grow(int slot, int bytes)
     {
         if (bytes == 0)
@@ -320,7 +342,10 @@ internal sealed partial class Tree
         _siblings.AddToTotalsAbove(slot, 0, bytes);
     }
 
-    /// <summary>Adds a znode to all indexes and sums, except the lists of siblings and ephemerals.</summary>
+    /// <summary>
+    /// Adds a znode to the tree's indexes and size totals. The caller must link it into its parent's child list and its session's ephemeral
+    /// list.
+    /// </summary>
     private void AddToIndexes(int slot)
     {
         ref readonly var znode = ref _slots[slot];
@@ -334,7 +359,9 @@ internal sealed partial class Tree
         Quotas.Entered(PathOf(slot));
     }
 
-    /// <summary>Removes a znode from all indexes and sums, and from the list of its session.</summary>
+    /// <summary>
+    /// Removes a znode from the tree's indexes and size totals and, if it is ephemeral, from its session's ephemeral list.
+    /// </summary>
     private void RemoveFromIndexes(int slot)
     {
         ref readonly var znode = ref _slots[slot];

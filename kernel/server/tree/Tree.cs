@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Trees;
 /// </remarks>
 internal sealed partial class Tree : IBlobOwners
 {
-    /// <summary>The value for no slot.</summary>
+    /// <summary>The slot number that means "none", like a null pointer.</summary>
     public const int None = -1;
 
     public const int Root = 0;
@@ -21,10 +21,10 @@ internal sealed partial class Tree : IBlobOwners
     private readonly Ephemerals _ephemerals;
     private readonly SlotSet _containersAndTtls = new();
     private readonly UndoLog _undo = new();
-    private readonly List<Blob> _dropped = [];   // paths and data that are freed at the next sweep
+    private readonly List<Blob> _dropped = [];   // deleted or replaced paths and data, to be freed by the next Sweep
 
     /// <summary>Creates a tree that has only the system znodes.</summary>
-    /// <param name="hashKey">The key of all hash tables. Each server has its own, and nothing observable depends on it.</param>
+    /// <param name="hashKey">The seed for all hash tables. Each server has its own, and no observable behavior depends on it.</param>
     public Tree(ulong hashKey)
     {
         _index = new(_slots, _blobs, hashKey);
@@ -43,15 +43,19 @@ internal sealed partial class Tree : IBlobOwners
     /// <summary>The size of all paths and data, in bytes.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The memory of znodes, paths, data and ACLs, in bytes, with free slots and free blocks.</summary>
+    /// <summary>The memory allocated for znodes, paths, data and ACLs, in bytes, including unused capacity.</summary>
     public long RetainedBytes =>
         _slots.RetainedBytes + _blobs.RetainedBytes + _index.RetainedBytes + _siblings.RetainedBytes
         + _ephemerals.RetainedBytes + _dataDigests.RetainedBytes + _quotaValues.RetainedBytes + Acls.RetainedBytes;
 
-    /// <summary>The sum of the contributions of all znodes. Equal trees have equal digests.</summary>
+    /// <summary>
+    /// A checksum of the whole tree, maintained incrementally as the sum of all znodes' digests. Equal trees have equal digests.
+    /// </summary>
     public Digest Digest { get; private set; }
 
-    /// <summary>The work of changes and snapshots. Reads change nothing, so their callers count their work.</summary>
+    /// <summary>
+    /// Measures the cost of writes and snapshots, in bytes touched. Reads do not update it, so callers account for those themselves.
+    /// </summary>
     public WorkMeter Work { get; } = new();
 
     public AclTable Acls { get; }
@@ -61,17 +65,20 @@ internal sealed partial class Tree : IBlobOwners
     /// <summary>Finds the slot of a path, or <see cref="None"/>; "" and "/" are the root.</summary>
     public int Find(ReadOnlySpan<byte> path) => path.IsEmpty || (path.Length == 1 && path[0] == '/') ? Root : _index.Find(path);
 
-    /// <summary>Finds a child by its path and the hash of that path under the tree's hash key. Compares only the name.</summary>
+    /// <summary>
+    /// Finds a child of <paramref name="parent"/> by its full path. <paramref name="hash"/> must be that path's hash, computed with the
+    /// tree's hash key. The parent is known, so only the last path component is compared.
+    /// </summary>
     internal int FindChild(int parent, ReadOnlySpan<byte> path, uint hash) => _index.FindChild(parent, path, hash);
 
     public ReadOnlySpan<byte> PathOf(int slot) => slot == Root ? "/"u8 : _blobs[_slots[slot].Path];
 
     /// <summary>
-    /// Returns where a znode's path is stored. The path stays there after a deletion, until the next <see cref="Sweep"/>.
+    /// Returns a handle to a znode's stored path. It stays valid until the next <see cref="Sweep"/>, even if the znode is deleted.
     /// </summary>
     public Blob StoredPathOf(int slot) => _slots[slot].Path;
 
-    /// <summary>Returns a path from <see cref="StoredPathOf"/>; the root has the empty blob.</summary>
+    /// <summary>Returns the path for a handle from <see cref="StoredPathOf"/>. An empty handle denotes the root.</summary>
     public ReadOnlySpan<byte> PathAt(Blob stored) => stored.Length == 0 ? "/"u8 : _blobs[stored];
 
     public ReadOnlySpan<byte> NameOf(int slot) => Paths.Name(PathOf(slot));
@@ -84,7 +91,10 @@ internal sealed partial class Tree : IBlobOwners
     }
 
     /// <summary>Returns the Stat that clients see. Container and TTL znodes report an ephemeralOwner of 0.</summary>
-    /// <remarks>Its cversion counts creates and deletes, which is twice the creates less the remaining children.</remarks>
+    /// <remarks>
+    /// The cversion that clients see counts both child creates and deletes, but only creates are stored. Deletes equal creates minus the
+    /// remaining children, so the total is 2 × creates − children.
+    /// </remarks>
     public Stat StatOf(int slot)
     {
         ref readonly var znode = ref _slots[slot];
@@ -114,10 +124,10 @@ internal sealed partial class Tree : IBlobOwners
 
     public int ChildCountOf(int slot) => _siblings.CountOf(slot);
 
-    /// <summary>Returns the size of the names of all children, without visiting them.</summary>
+    /// <summary>Returns the total length of the names of a znode's children, in constant time.</summary>
     public long NameBytesOf(int slot) => _siblings.NameBytesOf(slot);
 
-    /// <summary>Returns the size of the list of children in a reply, without visiting them.</summary>
+    /// <summary>Returns the encoded size of a znode's child list in a getChildren reply, in constant time.</summary>
     public long ListBytesOf(int slot) => sizeof(int) * (ChildCountOf(slot) + 1L) + NameBytesOf(slot);
 
     public int VersionOf(int slot) => _slots[slot].Version;
@@ -127,10 +137,15 @@ internal sealed partial class Tree : IBlobOwners
     /// <summary>Returns the stored cversion: the number of children ever created, which is the next sequential suffix.</summary>
     public int ChildrenCreatedOf(int slot) => _slots[slot].Cversion;
 
-    /// <summary>Returns the stored owner; see <see cref="EphemeralType"/>.</summary>
+    /// <summary>
+    /// Returns a znode's raw ephemeralOwner value, which also encodes containers and TTLs; see <see cref="EphemeralType"/>.
+    /// </summary>
     public long OwnerOf(int slot) => IsExpiredContainer(slot) ? EphemeralType.Container : _slots[slot].Owner;
 
-    /// <summary>Whether a container has had no new data and no new child since <see cref="MarkExpired"/>.</summary>
+    /// <summary>
+    /// Whether <see cref="MarkExpired"/> has marked the given container because its last child expired. Setting its data or creating a
+    /// child clears the mark.
+    /// </summary>
     public bool IsExpiredContainer(int slot) => _slots[slot].Owner == EphemeralType.ExpiredContainer;
 
     /// <summary>Whether a znode is ephemeral and has a sequence suffix, like the znodes in a lock's queue.</summary>
@@ -154,8 +169,8 @@ internal sealed partial class Tree : IBlobOwners
     public (int Znodes, long DataBytes) TotalsBelow(int slot) => _siblings.TotalsBelow(slot);
 
     /// <summary>
-    /// Returns the slot after <paramref name="slot"/> in a walk through <paramref name="top"/> and everything below it, or
-    /// <see cref="None"/>.
+    /// Returns the znode after <paramref name="slot"/> in a pre-order traversal of the subtree rooted at <paramref name="top"/>, or
+    /// <see cref="None"/> at the end.
     /// </summary>
     internal int NextInSubtree(int slot, int top) => _siblings.NextInSubtree(slot, top);
 
@@ -170,13 +185,13 @@ internal sealed partial class Tree : IBlobOwners
 
     public IEnumerable<SessionId> EphemeralOwners() => _ephemerals.Owners();
 
-    /// <summary>The slots of all containers and TTL znodes. Only the tree changes the set.</summary>
+    /// <summary>The slots of all containers and TTL znodes. Callers must not modify the set.</summary>
     public SlotSet ContainersAndTtls => _containersAndTtls;
 
     /// <summary>
-    /// Frees the paths, data and ACLs that changes have left unused, and compacts the rest. Until then, watch events and the snapshot in
-    /// progress read them without a copy (docs/design/limits.md#memory). So the sweep first writes what that snapshot has postponed.
-    /// It must not be called inside a transaction.
+    /// Frees the paths, data and ACLs that are no longer used, and compacts memory. Freeing is deferred until now so that watch events and
+    /// a snapshot in progress can read them without copying (docs/design/limits.md#memory). Any znodes still queued for the snapshot are
+    /// therefore written first. Must not be called inside a transaction.
     /// </summary>
     public void Sweep()
     {

@@ -3,22 +3,27 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Trees;
 
 /// <summary>
-/// A snapshot in progress: a cursor that moves through the slots while the tree changes (docs/design/snapshots.md#moving-cursor).
+/// Writes a point-in-time snapshot incrementally, by scanning the tree's slots while the tree keeps changing
+/// (docs/design/snapshots.md#moving-cursor).
 /// </summary>
 /// <remarks>
-/// A znode that the cursor has not reached is written before its first change. So each znode is written once, in its state at the start.
-/// Slots used since the start are marked as visited. So the order of the records is arbitrary, and loading does not depend on it. The marks
-/// are here and not in the slots, where undoing a transaction would restore them. For every snapshot the sum of all written znodes is
-/// compared with the digest at the start.
+/// If a znode is about to change before the cursor has reached it, its old state is written early and its slot is marked as visited. Newly
+/// created znodes are marked too, so they are skipped. Each znode is thus written exactly once, as it was when the snapshot began, but in
+/// arbitrary order. The visited marks are kept here rather than in the znodes, so that a transaction rollback cannot clear them. At the
+/// end, the digest of the written znodes is checked against the tree's digest from the start.
 /// </remarks>
 internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int overflowBytes)
 {
     /// <summary>
-    /// How many bytes of changing znodes may still be written to a full sink, so that ordinary writes never wait for a snapshot.
+    /// How many bytes of znodes that are about to change may still be written after the sink reports that it is full. This slack keeps
+    /// ordinary client writes from waiting for the snapshot.
     /// </summary>
     public const int OverflowBytes = 1 << 20;
 
-    /// <summary>The number of slots visited for each znode in the budget. Free and visited slots cost little.</summary>
+    /// <summary>
+    /// How many slots <c>Advance</c> may examine per znode in its budget. Skipping a free or already written slot is much cheaper than
+    /// writing a znode.
+    /// </summary>
     private const int LooksPerRecord = 16;
 
     /// <summary>The approximate size of a record without path and data, in bytes.</summary>
@@ -30,7 +35,8 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
     private readonly int _expectedCount = tree.Count;
     private readonly Digest _expected = tree.Digest;
     private readonly SlotSet _visited = new();
-    // Chunked, because closing a session can postpone all its ephemerals. A single queue would grow by doubling and never shrink.
+    // The old states of changed znodes that are waiting to be written. Closing a session can add all its ephemerals at once, so this is a
+    // queue of small chunks: a single large queue would grow by doubling and never shrink.
     private readonly Queue<Queue<(Znode Znode, long EphemeralOrdinal)>> _postponed = new();
     private Queue<(Znode Znode, long EphemeralOrdinal)> _lastChunk = new();
     private Digest _written;
@@ -60,7 +66,7 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
         return true;
     }
 
-    /// <summary>Writes a znode that is about to change, if it is not written yet.</summary>
+    /// <summary>Saves a znode's current state for the snapshot before the znode changes, unless the snapshot already has it.</summary>
     public void BeforeChange(int slot)
     {
         if (IsAhead(slot) && _visited.Add(slot))
@@ -79,7 +85,7 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
         }
     }
 
-    /// <summary>Marks a slot whose znode did not exist at the start.</summary>
+    /// <summary>Excludes the given slot from the snapshot, because its znode was created after the snapshot began.</summary>
     public void Created(int slot)
     {
         if (IsAhead(slot))
@@ -88,7 +94,8 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
 
     private bool IsAhead(int slot) => slot >= _position && slot < _end;
 
-    // One small entry can change znodes of any size. The tree keeps their paths and data until its next sweep, so they need no copy.
+    // A small log entry can delete or overwrite any amount of data, so writing every old state immediately could buffer too much. Queueing
+    // one is cheap: the tree keeps the old path and data until its next Sweep, so they need not be copied.
     private void WriteOrPostpone(in (Znode Znode, long EphemeralOrdinal) state)
     {
         if (sink.IsFull && _overflow >= overflowBytes)

@@ -17,10 +17,10 @@ internal enum UndoKind : byte
 
 /// <summary>The changes of the current transaction, in order, each with the znode's previous state.</summary>
 /// <remarks>
-/// When the changes are undone in reverse order, each undo finds the state as it was directly after its change. So links need no log of
-/// their own: a deleted znode has its former neighbours again, and its slot is the one that was freed last. The marks of a snapshot in
-/// progress are not restored: a znode that it has written stays marked, even if the transaction is undone. Old data is kept until the
-/// transaction commits, because undoing needs it.
+/// Changes are undone in reverse order, so each undo sees the tree exactly as its change left it. Sibling links therefore need no separate
+/// logging: a deleted znode's neighbors are adjacent again, and its slot is at the head of the free list. A rollback does not affect a
+/// snapshot in progress, so a znode that was already written is not written again. Replaced data is kept until the transaction commits,
+/// because a rollback needs it.
 /// </remarks>
 internal sealed class UndoLog
 {
@@ -31,8 +31,8 @@ internal sealed class UndoLog
         public UndoKind Kind;
         public int Slot;
         public Znode Before;
-        public Ephemerals.Place Place;   // of a deleted ephemeral
-        public DataSummary Summary;      // of data that was replaced or deleted
+        public Ephemerals.Place Place;   // a deleted ephemeral's node in its session's list
+        public DataSummary Summary;      // the cached digest and quota values of replaced or deleted data
     }
 
     private Entry[] _changes = new Entry[64];
@@ -51,7 +51,7 @@ internal sealed class UndoLog
         _digest = digest;
     }
 
-    /// <summary>Ends the transaction and removes its changes.</summary>
+    /// <summary>Ends the transaction and clears the undo log. It does not undo anything itself.</summary>
     /// <returns>The digest at the beginning of the transaction.</returns>
     public Digest End()
     {

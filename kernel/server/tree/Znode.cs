@@ -2,11 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A slot of the tree: a znode's stored Stat, its links to other slots, and the places of its path and data. 112 bytes.</summary>
+/// <summary>
+/// The in-memory form of a znode (112 bytes): its Stat fields, its links to other znodes, and handles to its path and data.
+/// </summary>
 /// <remarks>
-/// All fields are values or numbers. So a million znodes are a thousand arrays without references, which the garbage collector does not
-/// scan. Data that only few znodes need (lists of children and of ephemerals, containers and TTLs, the marks of snapshots) is outside of
-/// the slots.
+/// The struct contains no object references, so a million znodes take about a thousand arrays that the garbage collector need not scan.
+/// Data that few znodes need, such as child lists and ephemeral lists, is kept in separate tables.
 /// </remarks>
 [StructLayout(LayoutKind.Sequential)]
 internal struct Znode : IHashed
@@ -19,10 +20,11 @@ internal struct Znode : IHashed
     public Zxid Pzxid;
     public long Ctime;
     public long Mtime;
-    /// <summary>The stored owner; see <see cref="EphemeralType"/>.</summary>
+    /// <summary>The raw ephemeralOwner value: 0, a session id, or a container or TTL marker; see <see cref="EphemeralType"/>.</summary>
     public long Owner;
     /// <summary>
-    /// Increases among siblings in the order of their creation. An imported znode uses its czxid, so siblings from one multi share a value.
+    /// The sort key that keeps siblings in creation order. A znode imported from ZooKeeper uses its czxid, so imported siblings that were
+    /// created by the same multi have equal ordinals.
     /// </summary>
     public long Ordinal;
     public int Version;
@@ -32,8 +34,8 @@ internal struct Znode : IHashed
     public int Acl;
     public int Parent;
     /// <summary>
-    /// The number of the <see cref="ChildList"/>, or <see cref="Tree.None"/> without children. An ephemeral cannot have children: it has
-    /// the place of its entry in <see cref="Ephemerals"/> here, counted down from −2.
+    /// The index of this znode's <see cref="ChildList"/>, or <see cref="Tree.None"/> if it has no children. An ephemeral cannot have
+    /// children, so it reuses this field for its entry in <see cref="Ephemerals"/>: entry n is stored as −2 − n.
     /// </summary>
     public int Children;
     public int PreviousSibling;

@@ -2,10 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A znode in a snapshot: everything except its links.</summary>
+/// <summary>The snapshot record of a znode. Parent and sibling links are not stored, but rebuilt on loading.</summary>
 /// <remarks>
-/// An ACL list has its own record before the first znode that uses it. The lists are numbered from 1 in the order of their records. Tags
-/// 0x10 to 0x1f belong to the tree. Integers are big-endian. Byte strings are prefixed with their length; −1 is null.
+/// Each ACL has its own record, which precedes the first znode that uses it. ACLs are numbered from 1 in record order. Record tags 0x10 to
+/// 0x1f are reserved for the tree. Integers are big-endian. Byte strings are prefixed with their length, where −1 means null.
 /// </remarks>
 internal readonly ref struct ZnodeRecord
 {
@@ -14,15 +14,19 @@ internal readonly ref struct ZnodeRecord
     /// <summary>The length of a record without its path and data, in bytes.</summary>
     public const int FixedLength = PathAt + sizeof(int);
 
-    private const int PathAt = 85;   // after tag, ACL, eight longs, three ints and the length
+    private const int PathAt = 85;   // the path's offset: after the tag, ACL number, eight longs, three ints and path length
 
-    /// <summary>The stored fields. The tree sets the links, path, data and ACL.</summary>
+    /// <summary>
+    /// The znode's Stat fields, owner and ordinal. Its links, path, data and ACL are filled in when the tree loads the record.
+    /// </summary>
     public required Znode Znode { get; init; }
 
-    /// <summary>The number of the ACL among the preceding lists; 0 is open to all.</summary>
+    /// <summary>
+    /// The 1-based position of the znode's ACL among the snapshot's ACL records; 0 for the open ACL, which has no record.
+    /// </summary>
     public required int Acl { get; init; }
 
-    /// <summary>The ordinal of an ephemeral among those of its session.</summary>
+    /// <summary>For an ephemeral, its creation order among the ephemerals of its session; otherwise 0.</summary>
     public required long EphemeralOrdinal { get; init; }
 
     public required ReadOnlySpan<byte> Path { get; init; }

@@ -3,7 +3,7 @@ namespace Quorate.Kernel;
 /// <summary>Specifies the kind of file in a data directory. Hosts map kinds to file names; the kernel defines the contents.</summary>
 public enum DiskFileKind : byte
 {
-    /// <summary>A two-slot file that stores the term, vote, identity and snapshot pointers.</summary>
+    /// <summary>The file that stores the member's term, vote, identity and snapshot pointers, in two redundant slots.</summary>
     Superblock = 1,
     /// <summary>A small file that records how far the log was flushed.</summary>
     TailMark = 2,
@@ -11,15 +11,15 @@ public enum DiskFileKind : byte
     Journal = 3,
     /// <summary>A snapshot. Its number is never reused.</summary>
     Snapshot = 4,
-    /// <summary>The superblock from a corrupt data directory, as found during recovery.</summary>
+    /// <summary>A copy of the superblock, saved before a corrupt data directory is repaired.</summary>
     SetAsideSuperblock = 5,
-    /// <summary>The tail mark from a corrupt data directory, as found during recovery.</summary>
+    /// <summary>A copy of the tail mark, saved before a corrupt data directory is repaired.</summary>
     SetAsideTailMark = 6,
-    /// <summary>A journal segment from a corrupt data directory.</summary>
+    /// <summary>A copy of a journal segment, saved before a corrupt data directory is repaired.</summary>
     SetAsideJournal = 7,
-    /// <summary>A snapshot from a corrupt data directory.</summary>
+    /// <summary>A copy of a snapshot, saved before a corrupt data directory is repaired.</summary>
     SetAsideSnapshot = 8,
-    /// <summary>A small file that identifies the last entry in the files that were set aside.</summary>
+    /// <summary>A small file that identifies the last log entry in the copies that were saved before a repair.</summary>
     SetAsideManifest = 9,
 }
 
@@ -28,7 +28,7 @@ public readonly record struct DiskFile(DiskFileKind Kind, ulong Number)
 {
     private const int KindsToCopy = DiskFileKind.SetAsideSuperblock - DiskFileKind.Superblock;
 
-    /// <summary>Whether this is one of the set-aside files.</summary>
+    /// <summary>Whether this file is in the set-aside directory, which preserves a copy of a corrupt data directory.</summary>
     internal bool IsSetAside => Kind >= DiskFileKind.SetAsideSuperblock;
 
     /// <summary>Returns the copy that <see cref="EffectKind.DiskSetAside"/> makes of this file.</summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The outstanding disk requests of one component, and its first failure.</summary>
+/// <summary>Tracks the outstanding disk requests of one storage component, and remembers the first one that failed.</summary>
 /// <remarks>
 /// A failure is permanent. After a failed write or flush the state of the file is unknown, and a repeated flush could succeed although the
 /// write was lost (docs/design/storage.md#failed-disk-requests).
@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Storage;
 internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind owner)
 {
     private (DiskTicket Ticket, EffectKind Kind, DiskPlace Place, bool HasEnded)[] _open = new (DiskTicket, EffectKind, DiskPlace, bool)[8];
-    private int _first, _end;   // the used part, by ascending tickets; all requests before it have ended
+    private int _first, _end;   // the range of _open in use, sorted by ticket; requests before _first have completed
     private int _count;
 
     /// <summary>Whether all requests have completed.</summary>
@@ -17,7 +17,7 @@ internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind own
     /// <summary>The size of the outstanding writes in bytes.</summary>
     public long BytesInFlight { get; private set; }
 
-    /// <summary>The first failure, as a text for operators; null if there is none.</summary>
+    /// <summary>An error message for operators that describes the first failed request; null if none has failed.</summary>
     public string? Failure { get; private set; }
 
     /// <summary>Writes a copy of <paramref name="bytes"/>.</summary>
@@ -31,7 +31,9 @@ internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind own
 
     public void SetAside(Effects effects, DiskFile file) => effects.DiskSetAside(Open(EffectKind.DiskSetAside, new(file, 0, 0)), file);
 
-    /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
+    /// <summary>
+    /// Processes the completion of a disk request. Returns false if the ticket is not one of this object's outstanding requests.
+    /// </summary>
     public bool Completed(DiskTicket ticket, DiskOutcome outcome)
     {
         var at = Find(ticket);
@@ -50,7 +52,7 @@ internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind own
         return true;
     }
 
-    /// <summary>Returns the name of a file for operators.</summary>
+    /// <summary>Returns the name by which error messages refer to the given file.</summary>
     public static string NameOf(DiskFile file) => file.Kind switch
     {
         DiskFileKind.Superblock => "the superblock",

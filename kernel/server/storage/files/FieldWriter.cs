@@ -36,7 +36,9 @@ internal ref struct FieldWriter(Span<byte> bytes)
     }
 }
 
-/// <summary>Reads fields that <see cref="FieldWriter"/> wrote. The bytes must be verified: reading beyond their end is a bug.</summary>
+/// <summary>
+/// Reads fields that <see cref="FieldWriter"/> wrote. The caller must validate the bytes first, because reading past their end throws.
+/// </summary>
 internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;

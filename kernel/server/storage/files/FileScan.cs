@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>Reads a file sequentially through a window from which the caller consumes.</summary>
-/// <remarks>One read is outstanding at a time. The window grows for larger records, but never beyond the rest of the file.</remarks>
+/// <summary>Reads a file sequentially into a buffer, from which the caller consumes bytes.</summary>
+/// <remarks>Only one read is outstanding at a time. The buffer grows as needed to hold a large record.</remarks>
 internal sealed class FileScan(DiskTickets tickets)
 {
     public const int ReadBytes = 1 << 20;
@@ -22,7 +22,7 @@ internal sealed class FileScan(DiskTickets tickets)
 
     public long ReadOffset => _readTo;
 
-    /// <summary>Whether the file ends after <see cref="Bytes"/>.</summary>
+    /// <summary>Whether the file has been read to its end, so that only the buffered <see cref="Bytes"/> remain.</summary>
     public bool AtEnd => _readTo >= _length;
 
     /// <summary>The number of bytes in the file from <see cref="Offset"/> on.</summary>
@@ -43,7 +43,7 @@ internal sealed class FileScan(DiskTickets tickets)
         _start += count;
     }
 
-    /// <summary>Requests the bytes after <see cref="Bytes"/>.</summary>
+    /// <summary>Starts a disk read of the next part of the file, which is appended to <see cref="Bytes"/> on completion.</summary>
     public void ReadMore(Effects effects)
     {
         Invariant.Holds(!AtEnd);
@@ -56,7 +56,7 @@ internal sealed class FileScan(DiskTickets tickets)
     {
         Invariant.Holds(ticket == _ticket);
         if (bytes.IsEmpty)
-            _length = _readTo;   // the file is shorter than in the listing of the folder
+            _length = _readTo;   // the file is shorter than the directory listing reported
         if (_buffer.Length - _end < bytes.Length)
             MakeRoom(bytes.Length);
         bytes.CopyTo(_buffer.AsSpan(_end));

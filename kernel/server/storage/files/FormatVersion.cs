@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The versions of all files and of all frames between members (docs/design/storage.md#format-versions).</summary>
+/// <summary>
+/// The format version numbers, which cover both the files on disk and the messages between members
+/// (docs/design/storage.md#format-versions).
+/// </summary>
 internal static class FormatVersion
 {
     /// <summary>The oldest format version accepted in data directories and from peers. Older backups can still be restored.</summary>

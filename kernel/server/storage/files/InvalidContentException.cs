@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Quorate.Kernel.Storage;
 
-/// <summary>Content whose checksums match, but which only a faulty writer or a forger produces.</summary>
+/// <summary>
+/// Thrown when a file's checksums match but its content is invalid, which means that it was written by buggy software or was forged.
+/// </summary>
 /// <remarks>
 /// It aborts loading, and the partial state is discarded. Each format's reader catches it and rejects the input
 /// (docs/design/storage.md#invalid-content).

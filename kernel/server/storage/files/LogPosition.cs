@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>A position in the log: an entry, its term, and the chain value after it. Equal positions have equal histories.</summary>
+/// <summary>
+/// A position in the log: an entry's index and term, and the chained checksum up to that entry. Two logs that contain the same position are
+/// identical up to it.
+/// </summary>
 /// <param name="Index">The index of the entry; 0 before the first one.</param>
 /// <param name="Term">The term of the entry.</param>
 /// <param name="Chain">The chain value after the entry.</param>

@@ -1,13 +1,14 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>Recovery messages for operators. They give the file, the offset, the error and the remedy.</summary>
-/// <remarks>All numbers in these texts are positive, so they look the same in every culture.</remarks>
+/// <remarks>The messages need no invariant culture, because non-negative integers are formatted the same way in every culture.</remarks>
 internal static class RecoveryText
 {
     private const string Restore =
         "Keep this directory: quorate inspect shows which parts are readable. Restore a backup into a new one: quorate restore.";
 
-    // An older copy of the superblock would bring back an old vote.
+    // The advice is to rejoin, not to restore an older copy of the superblock: with an outdated vote, the member could vote twice in one
+    // term.
     private const string Rejoin = "For a single server, keep this directory and restore a backup into a new one: quorate restore. "
         + "A cluster member must rejoin as a new member, but only while a majority of the others is serving. The steps follow. "
         + $"A dataLogDir counts as part of its data directory. {Replace}";

@@ -18,19 +18,21 @@ internal readonly record struct RepairTarget(LogPosition Position, bool IsUnknow
     /// <summary>No repair is needed.</summary>
     public static RepairTarget None => default;
 
-    /// <summary>The last acknowledged entry is unknown.</summary>
+    /// <summary>The target of a member that needs repair but cannot tell which entry it acknowledged last.</summary>
     public static readonly RepairTarget Unknown = new(default, true);
 
     /// <summary>Whether no repair is needed.</summary>
     public bool IsNone => !IsUnknown && Position is { Index.Value: 0, Term.Value: 0, Chain: 0 };
 
-    /// <summary>Returns the repair target of a member that may have acknowledged everything up to a position.</summary>
+    /// <summary>Returns the repair target for a member that may have acknowledged all entries up to the given position.</summary>
     public static RepairTarget Until(in LogPosition mark) => mark.Index == LogIndex.Zero ? None : new(mark, false);
 
     /// <summary>Returns whether a log that ends at this position reaches the repair target. Always false for an unknown target.</summary>
     public bool IsReachedAt(in LogPosition end) => !IsUnknown && !Position.IsNewerThan(end);
 
-    /// <summary>Returns the target that satisfies both: the later one, or an unknown one.</summary>
+    /// <summary>
+    /// Combines this repair target with another. Returns the later of the two, or an unknown target if either is unknown.
+    /// </summary>
     public RepairTarget And(in RepairTarget other)
     {
         if (IsUnknown || other.IsUnknown)

@@ -1,13 +1,13 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The condition of a block of bytes in a file.</summary>
+/// <summary>The result of validating a checksummed block that was read from a file.</summary>
 internal enum BlockCondition : byte
 {
     /// <summary>Never written: only zeros, or no bytes.</summary>
     Blank,
     /// <summary>Intact.</summary>
     Valid,
-    /// <summary>Different from what was written.</summary>
+    /// <summary>The block is corrupt: its magic number, length or checksum is wrong.</summary>
     Corrupt,
     /// <summary>Written by a newer version of this program, which is needed to read it.</summary>
     Newer,
@@ -33,12 +33,12 @@ internal static class SealedBlock
     public static ReadOnlySpan<byte> At(ReadOnlySpan<byte> file, int offset, int length) =>
         offset >= file.Length ? default : file.Slice(offset, Math.Min(length, file.Length - offset));
 
-    /// <summary>Returns the part of a block that takes the payload.</summary>
+    /// <summary>Returns the payload area of the given block, which follows the prefix.</summary>
     public static Span<byte> Payload(Span<byte> block) => block[PrefixBytes..];
 
     /// <summary>
-    /// Completes a block that holds a payload of <paramref name="length"/> bytes. The bytes after the payload become zero. Programs
-    /// that do not support <paramref name="version"/> refuse the block.
+    /// Writes the prefix and checksum of a block whose payload of <paramref name="length"/> bytes is already in place, and zeroes the rest
+    /// of the block. Binaries that do not support <paramref name="version"/> will reject the block.
     /// </summary>
     public static void Seal(Span<byte> block, ulong magic, int length, uint version = FormatVersion.First)
     {

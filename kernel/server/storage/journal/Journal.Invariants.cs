@@ -17,7 +17,10 @@ internal sealed partial class Journal
         CheckSegments();
     }
 
-    /// <summary>Checks after <see cref="Submit"/> that all remaining work waits for a disk request or a deadline.</summary>
+    /// <summary>
+    /// Checks that the journal cannot stall after <see cref="Submit"/>: any remaining work must be waiting for an outstanding disk request
+    /// or a deadline.
+    /// </summary>
     public void CheckSubmitted(in LogPosition logEnd, Instant now)
     {
         Invariant.Holds(_last == logEnd);

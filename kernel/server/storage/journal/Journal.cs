@@ -24,10 +24,10 @@ namespace Quorate.Kernel.Storage;
 /// </remarks>
 internal sealed partial class Journal
 {
-    /// <summary>How long the journal must be idle before a tail mark is written.</summary>
+    /// <summary>How long the journal must be idle before it records its flushed position in the tail mark file.</summary>
     public static readonly TimeSpan IdleMarkDelay = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The minimum time between two segment marks.</summary>
+    /// <summary>The minimum time between two updates of the flushed position that is recorded in a segment's preamble.</summary>
     public static readonly TimeSpan MarkInterval = TimeSpan.FromMilliseconds(1);
 
     private readonly long _segmentBytes;
@@ -42,22 +42,24 @@ internal sealed partial class Journal
     private LogPosition _last;        // the last appended entry
     private LogPosition _written;     // the last entry that was submitted to the disk
     private LogPosition _inFlight;    // the last entry that the outstanding flush covers
-    private LogIndex _verifiedAfter;  // older records may be truncated entries, if the segment that superseded them is gone
+    // Only records after this index are known to belong to the log. Earlier ones may be leftovers of a truncation, if the segment that
+    // superseded them is gone.
+    private LogIndex _verifiedAfter;
     private int _inFlightBytes;
     private ulong _nextSegment;
     private bool _segmentIsOpen;
-    private ulong _namedSegment;   // the newest segment that may have records
+    private ulong _namedSegment;   // the segment number to record in the tail mark; later segments have no records
     private long _offset;
-    private ulong _segmentMarks;   // number of marks written to the open segment
+    private ulong _segmentMarks;   // number of flush marks written to the open segment's preamble
     private Instant _nextSegmentMark = Instant.Origin;
     private Instant _markAt = Instant.Never;
-    private Instant _earliestMarkAt = Instant.Never;   // while a flush is outstanding
+    private Instant _earliestMarkAt = Instant.Never;   // during a flush: the earliest time the tail mark can become due
 
     /// <summary>Creates a journal that continues after recovery.</summary>
     /// <param name="segmentBytes">The maximum size of a segment, unless a single batch is larger.</param>
-    /// <param name="tickets">Issues the tickets.</param>
+    /// <param name="tickets">Issues the tickets that identify disk requests.</param>
     /// <param name="diskId">The disk id of the member.</param>
-    /// <param name="start">What recovery found.</param>
+    /// <param name="start">The segments, tail mark and last entry that recovery found on disk.</param>
     public Journal(long segmentBytes, DiskTickets tickets, ulong diskId, JournalStart start)
     {
         _segmentBytes = segmentBytes;
@@ -82,7 +84,7 @@ internal sealed partial class Journal
     /// <summary>The term of the last flushed entry.</summary>
     public Term FlushedTerm => Flushed.Term;
 
-    /// <summary>The position that the durable tail mark names.</summary>
+    /// <summary>The flushed log position that is durably recorded in the tail mark file.</summary>
     public LogPosition Marked => _mark.Durable.Position;
 
     /// <summary>The time at which the newest batch was submitted to the disk.</summary>
@@ -103,7 +105,9 @@ internal sealed partial class Journal
     /// <summary>The unused space in the open segment, in bytes. The host preallocates it on disk.</summary>
     public long ReservedBytes => _segmentIsOpen ? Math.Max(0, _segmentBytes - _offset) : 0;
 
-    /// <summary>The initial value of the header checksums of this member's records.</summary>
+    /// <summary>
+    /// The seed for record header checksums. It is derived from the disk id, so records written by another member fail validation.
+    /// </summary>
     public uint Salt { get; }
 
     public ulong NextSegment => _nextSegment;
@@ -124,7 +128,7 @@ internal sealed partial class Journal
     /// </remarks>
     public Instant Deadline => Failure is null ? Instant.Earlier(_markAt, _earliestMarkAt) : Instant.Never;
 
-    /// <summary>Why the journal has stopped, as a text for operators; null if there was no failure.</summary>
+    /// <summary>An error message for operators that describes the disk failure that stopped the journal; null if there was none.</summary>
     public string? Failure => _batch.Failure ?? _mark.Failure ?? _drops.Failure;
 
     private bool IsAtRest => _pending.Length == 0 && _batch.IsIdle;
@@ -159,7 +163,7 @@ internal sealed partial class Journal
         MarkWhenIdle(now, effects);
     }
 
-    /// <summary>Processes a completion of the journal or its tail mark.</summary>
+    /// <summary>Processes the completion of a disk request for a journal segment or the tail mark file.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome)
     {
         if (_mark.Completed(ticket, outcome) || _drops.Completed(ticket, outcome))
@@ -172,7 +176,7 @@ internal sealed partial class Journal
         _inFlightBytes = 0;
     }
 
-    /// <summary>Truncates the log after one of its positions, where another leader's log differs.</summary>
+    /// <summary>Discards all entries after the given position, because they conflict with the current leader's log.</summary>
     /// <remarks>
     /// The next entry opens a new segment, whose header supersedes the truncated records. Until the tail mark names that segment, a crash
     /// brings back the log as it was before (docs/design/storage.md#truncation).
@@ -192,10 +196,13 @@ internal sealed partial class Journal
             Flushed = position;
     }
 
-    /// <summary>Continues after an installed snapshot. The present segments hold another history and are deleted.</summary>
+    /// <summary>
+    /// Restarts the log at the position of a snapshot installed from the leader. The snapshot supersedes all existing segments, so they are
+    /// deleted.
+    /// </summary>
     /// <remarks>
-    /// Call this only when the superblock that names the snapshot, and <see cref="NextSegment"/> as the first segment of the log, is
-    /// durable (docs/design/snapshots.md#replaced-journals). Nothing may have been submitted since it was written.
+    /// Call this only once the superblock durably records both the snapshot and that the log begins at <see cref="NextSegment"/>
+    /// (docs/design/snapshots.md#replaced-journals). No entries may have been submitted since that superblock was written.
     /// </remarks>
     public void Restart(in LogPosition position)
     {
@@ -209,9 +216,9 @@ internal sealed partial class Journal
     }
 
     /// <summary>
-    /// Deletes segments that hold only entries before <paramref name="index"/>, which a snapshot contains too. Entries from
-    /// <paramref name="pinned"/> on are kept for a member that needs them soon, as long as all segments together do not exceed
-    /// <paramref name="bytes"/>. A member that is slower needs another snapshot (docs/design/snapshots.md#catching-up).
+    /// Deletes segments that hold only entries before <paramref name="index"/>, which a snapshot already covers. Entries from
+    /// <paramref name="pinned"/> on are retained for a follower that is catching up, as long as the journal does not exceed
+    /// <paramref name="bytes"/>. A follower that falls further behind needs a new snapshot (docs/design/snapshots.md#catching-up).
     /// </summary>
     public void DropBelow(LogIndex index, LogIndex pinned, long bytes, Effects effects)
     {
@@ -225,7 +232,9 @@ internal sealed partial class Journal
         DropOldest(effects);
     }
 
-    /// <summary>Counts the segments that begin after an index and were closed less than half full, for example by a restart.</summary>
+    /// <summary>
+    /// Counts the segments that begin after the given log index and were closed less than half full, for example by a restart.
+    /// </summary>
     public int ShortSegmentsAfter(LogIndex index)
     {
         var count = 0;
@@ -234,10 +243,16 @@ internal sealed partial class Journal
         return count;
     }
 
-    /// <summary>Returns whether an entry is flushed, in an existing segment, and known to belong to the log.</summary>
+    /// <summary>
+    /// Returns whether the entry with the given index can be read from disk: it is flushed, its segment still exists, and it cannot be a
+    /// leftover of a truncation.
+    /// </summary>
     public bool Holds(LogIndex index) => TryFind(index, out _, out _);
 
-    /// <summary>Finds the segment that holds a flushed entry, and the index at which a later segment supersedes it.</summary>
+    /// <summary>
+    /// Finds the segment that holds the given flushed entry. The segment's records are valid only below <paramref name="ceiling"/>, the
+    /// index at which a later segment takes over.
+    /// </summary>
     public bool TryFind(LogIndex index, out SegmentSpan segment, out LogIndex ceiling)
     {
         (segment, ceiling) = (default, LogIndex.Max);
@@ -255,15 +270,16 @@ internal sealed partial class Journal
     }
 
     /// <summary>
-    /// Returns the number of the oldest segments that can be deleted. If a segment can be deleted, all older ones can be too, so the newest
-    /// one is searched for from the end.
+    /// Returns how many segments can be deleted from the start of the journal. It searches backward for the newest deletable segment,
+    /// because all older ones are then deletable too.
     /// </summary>
     private int Droppable(LogIndex index, LogIndex pinned, long bytes)
     {
         var (least, kept) = (LogIndex.Max, 0L);
         for (var i = _segments.Count - 1; i > 0; i--)
         {
-            // Recovery may discard a segment without flushed records, so such a segment cannot take the place of older ones.
+            // Ignore segments that have no flushed records yet. Recovery may discard them after a crash, and would then need the older
+            // segments.
             if (_segments[i].First <= FlushedIndex && _segments[i].First < least)
                 least = _segments[i].First;
             kept += _segments[i].Bytes;
@@ -273,7 +289,10 @@ internal sealed partial class Journal
         return 0;
     }
 
-    /// <summary>Returns true if the open segment can take the pending entries. Otherwise takes the next step to open one.</summary>
+    /// <summary>
+    /// Returns true if the pending entries can be written to the open segment. Otherwise starts the next step of opening a new segment, and
+    /// returns false.
+    /// </summary>
     private bool TryPrepareSegment(Instant now, Effects effects)
     {
         var isFull = _offset > SegmentHeader.RecordsAt && _offset + _pending.Length > _segmentBytes;
@@ -299,7 +318,7 @@ internal sealed partial class Journal
         _segmentIsOpen = true;
         _offset = SegmentHeader.RecordsAt;
         _segmentMarks = 0;
-        _nextSegmentMark = now + MarkInterval;   // the preamble has the first mark
+        _nextSegmentMark = now + MarkInterval;   // the new preamble already contains a flush mark
     }
 
     private void WritePending(Instant now, Effects effects)
@@ -345,8 +364,8 @@ internal sealed partial class Journal
         }
     }
 
-    // Delete one segment at a time, so that no truncated record outlives the header that supersedes it. Never delete during a write, which
-    // could recreate the file.
+    // Delete segments one at a time, oldest first. Otherwise a crash could leave truncated records on disk without the later segment that
+    // supersedes them. Never delete while a write is in flight, because the write could recreate the file.
     private void DropOldest(Effects effects)
     {
         if (_drops.IsIdle && _batch.IsIdle && _obsolete.TryDequeue(out var number))

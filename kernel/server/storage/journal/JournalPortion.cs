@@ -12,7 +12,7 @@ internal ref struct JournalPortion(JournalReader? reader, ReadOnlySpan<byte> byt
     private ReadOnlySpan<byte> _rest = bytes;
     private JournalEntry _present;
 
-    /// <summary>Returns the next entry and its body; false at the end of the portion.</summary>
+    /// <summary>Returns the next entry and its body, or false if the read buffer holds no further complete, valid entry.</summary>
     public bool TryNext(out JournalEntry entry, out ReadOnlySpan<byte> body)
     {
         entry = default;
@@ -35,9 +35,9 @@ internal ref struct JournalPortion(JournalReader? reader, ReadOnlySpan<byte> byt
 /// <summary>The result of checking the bytes where the next record should be.</summary>
 internal enum RecordCheck : byte
 {
-    /// <summary>The expected record, with its whole body if the entry is wanted.</summary>
+    /// <summary>The expected record is present. Its body is complete too, unless the reader is only skipping over it.</summary>
     Whole,
-    /// <summary>Too few bytes to decide.</summary>
+    /// <summary>The buffer ends before the record can be validated, so more bytes must be read.</summary>
     Short,
     /// <summary>Not the expected record.</summary>
     Corrupt,

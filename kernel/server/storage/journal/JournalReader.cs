@@ -3,13 +3,15 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The result of a disk request of a <see cref="JournalReader"/>.</summary>
 internal enum JournalReadResult : byte
 {
-    /// <summary>The request was not made here.</summary>
+    /// <summary>The completion is not for this reader's outstanding read.</summary>
     NotMine,
-    /// <summary>No complete entry yet. More was requested.</summary>
+    /// <summary>The bytes read held no complete requested entry, so the reader has started another read.</summary>
     NeedsMore,
-    /// <summary>A portion with at least one entry is available.</summary>
+    /// <summary>The read returned at least one requested entry.</summary>
     Ready,
-    /// <summary>The requested entry was deleted or replaced. Call <see cref="Journal.Holds"/> again.</summary>
+    /// <summary>
+    /// The requested entry was deleted or truncated while the read was in flight. Call <see cref="Journal.Holds"/> before retrying.
+    /// </summary>
     Gone,
     /// <summary>A record is corrupt or cannot be read. <see cref="JournalReader.Problem"/> has the details.</summary>
     Corrupt,
@@ -36,20 +38,23 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
     private DiskTicket _ticket;      // the ticket of the outstanding read; default if there is none
     private ulong _segment;          // segment of the next record; 0 if there is none
     private long _offset;
-    private LogPosition _at;         // the position before the next record
+    private LogPosition _at;         // the log position of the entry that precedes the next record
     private LogIndex _from;          // the first requested entry
     private LogIndex _through;       // the last entry that may be delivered
     private int _asked;
 
     public bool IsReading => _ticket != default;
 
-    /// <summary>The position before the next entry. Known once a read ended with <see cref="JournalReadResult.Ready"/>.</summary>
+    /// <summary>
+    /// The log position of the entry that precedes the next one to be returned. Valid once a read has completed with
+    /// <see cref="JournalReadResult.Ready"/>.
+    /// </summary>
     public LogPosition Previous => _at;
 
     /// <summary>The corruption that was found, with file and offset; null if there was none.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Begins to read a portion. Only one read may be outstanding.</summary>
+    /// <summary>Starts a disk read for the entries beginning at <paramref name="from"/>. Only one read may be outstanding.</summary>
     /// <param name="from">The first requested entry.</param>
     /// <param name="effects">Receives the disk request.</param>
     /// <returns>False if the journal does not hold that entry, or has not flushed it yet. Nothing is read then.</returns>
@@ -65,7 +70,10 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         return true;
     }
 
-    /// <summary>Processes the completion of a read. The portion is valid as long as the bytes are.</summary>
+    /// <summary>
+    /// Processes the completion of a read. <paramref name="portion"/> is a view over <paramref name="bytes"/>, so it is valid only as long
+    /// as that buffer is.
+    /// </summary>
     public JournalReadResult Completed(
         DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects, out JournalPortion portion)
     {
@@ -73,7 +81,8 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         if (!IsReading || ticket != _ticket)
             return JournalReadResult.NotMine;
         _ticket = default;
-        // The skipped records are in the same segment as the first requested one.
+        // The segment may have been deleted or superseded during the read. Checking the first requested entry is enough, because the
+        // records skipped on the way to it are in the same segment.
         if (!journal.TryFind(_from, out var segment, out var ceiling) || segment.Number != _segment)
             return Lose(JournalReadResult.Gone);
         if (outcome != DiskOutcome.Done)
@@ -116,7 +125,9 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         return entry.Index < _from || JournalRecord.IsWhole(bytes, entry) ? RecordCheck.Whole : RecordCheck.Corrupt;
     }
 
-    /// <summary>Moves past a record at the front of the remaining bytes. Returns the number of bytes that it takes.</summary>
+    /// <summary>
+    /// Advances the reader past the given entry's record. Returns the number of bytes consumed, at most <paramref name="bytes"/>.
+    /// </summary>
     public int Pass(in JournalEntry entry, int bytes)
     {
         _at = new(entry.Index, entry.Term, entry.Chain);

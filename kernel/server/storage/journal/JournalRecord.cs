@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Storage;
 /// <param name="BodyLength">The length of the body in bytes.</param>
 /// <param name="BodyChecksum">The CRC-32C of the body.</param>
 /// <param name="Flushed">
-/// The last entry that had been flushed when this record was written. This is the flush mark of the record.
+/// The last entry that had been flushed when this record was written. Recovery uses it to tell corruption from a torn write.
 /// </param>
 internal readonly record struct JournalEntry(
     LogIndex Index, Term Term, WallTime Time, LogIndex Commit, ulong Chain, int BodyLength, uint BodyChecksum, LogIndex Flushed)
@@ -45,7 +45,10 @@ internal static class JournalRecord
     /// <summary>Returns the size of a record with a body of the given length, in bytes.</summary>
     public static int SizeOf(int bodyLength) => (HeaderBytes + bodyLength + Alignment - 1) & ~(Alignment - 1);
 
-    /// <summary>Returns the initial value of the header checksums of a member's records.</summary>
+    /// <summary>
+    /// Derives the seed for a member's record header checksums from its disk id. Clients do not know it, so their data cannot pass as a
+    /// valid record.
+    /// </summary>
     public static uint SaltOf(ulong diskId) => (uint)Hash64.Bits(diskId);
 
     /// <summary>Writes a record of <see cref="SizeOf"/> bytes without the fields that <see cref="Seal"/> adds.</summary>
@@ -67,7 +70,10 @@ internal static class JournalRecord
         record[fields.Length..].Clear();
     }
 
-    /// <summary>Adds the fields that are known only when the record is written: its segment, and what has been flushed so far.</summary>
+    /// <summary>
+    /// Completes a record's header just before it goes to disk: fills in the segment number, the last flushed index and the header
+    /// checksum.
+    /// </summary>
     public static void Seal(Span<byte> record, ulong segment, LogIndex flushed, uint salt)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(record[FlushedAt..], flushed.Value);
@@ -89,7 +95,10 @@ internal static class JournalRecord
         return new(index, term, time, commit, chain, (int)fields.UInt(), fields.UInt(), flushed);
     }
 
-    /// <summary>Reads a header from a file. Returns false unless it is an intact header of this segment and member.</summary>
+    /// <summary>
+    /// Parses and verifies a record header that was read from disk. Returns false if it is corrupt, or was written for another segment or
+    /// by another member.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, ulong segment, uint salt, out JournalEntry entry)
     {
         entry = default;
@@ -109,7 +118,10 @@ internal static class JournalRecord
     public static bool IsWhole(ReadOnlySpan<byte> record, in JournalEntry entry) =>
         record.Length >= HeaderBytes + entry.BodyLength && Crc32C.Of(Body(record, entry)) == entry.BodyChecksum;
 
-    /// <summary>Returns whether an entry continues the log after <paramref name="previous"/>.</summary>
+    /// <summary>
+    /// Returns whether the given entry directly follows <paramref name="previous"/>: it has the next index, and its chained checksum
+    /// matches.
+    /// </summary>
     public static bool Continues(in JournalEntry entry, in LogPosition previous) =>
         entry.Index == previous.Index.Next
         && entry.Chain == Chain.Next(previous.Chain, entry.Index, entry.Term, entry.Time, entry.BodyChecksum, entry.BodyLength);

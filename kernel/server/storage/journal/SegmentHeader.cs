@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The header of a journal segment. Each start, truncation and rotation opens a new segment, with a higher number.</summary>
+/// <summary>
+/// The header of a journal segment. A new segment with a higher number is opened after each server restart, after each log truncation, and
+/// when the current segment is full.
+/// </summary>
 /// <remarks>
 /// A segment begins with a preamble of two pages. Each holds a copy of the header and a slot for a flush mark, so either page can be lost.
 /// Records of older segments from <see cref="First"/> on are superseded: they were truncated, or torn by a crash
@@ -11,7 +14,10 @@ namespace Quorate.Kernel.Storage;
 /// <param name="Before">The position before the first record. It was flushed before the header was written.</param>
 internal readonly record struct SegmentHeader(ulong Number, ulong DiskId, LogPosition Before)
 {
-    /// <summary>The size of one copy in bytes: a whole sector, so that a torn flush mark cannot corrupt it.</summary>
+    /// <summary>
+    /// The size of one copy of the header, in bytes. It fills a whole sector, so that a torn write of the nearby flush mark cannot corrupt
+    /// it.
+    /// </summary>
     public const int Bytes = 512;
 
     /// <summary>The size of each page of the preamble in bytes.</summary>
@@ -50,7 +56,10 @@ internal readonly record struct SegmentHeader(ulong Number, ulong DiskId, LogPos
         SealedBlock.Seal(sector, Magic, fields.Length);
     }
 
-    /// <summary>Reads one copy of the header of the segment in file <paramref name="number"/>.</summary>
+    /// <summary>
+    /// Parses one copy of a segment header. It counts as corrupt unless its segment number equals <paramref name="number"/>, the number in
+    /// the file name.
+    /// </summary>
     public static BlockCondition Read(ReadOnlySpan<byte> sector, ulong number, out SegmentHeader header)
     {
         header = default;

@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Storage;
 internal readonly record struct SegmentPreamble(
     BlockCondition Condition, uint Version, SegmentHeader Header, int? CorruptCopyAt, LogPosition? Marked)
 {
-    /// <summary>Reads the preamble of the segment in file <paramref name="number"/>. The file may be too short.</summary>
+    /// <summary>Parses the preamble at the start of the segment file with the given number. Tolerates a truncated file.</summary>
     public static SegmentPreamble Read(ReadOnlySpan<byte> file, ulong number)
     {
         var first = ReadPage(file, 0, number);

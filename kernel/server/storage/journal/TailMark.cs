@@ -1,7 +1,9 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The contents of a tail mark: a position up to which everything had been flushed, and the newest segment.</summary>
-/// <param name="Sequence">The number of the mark. The higher of two slots is the newer. 0 if there is none.</param>
+/// <summary>The contents of the tail mark file, which records how far the log has been flushed and which segment is the newest.</summary>
+/// <param name="Sequence">
+/// A counter that increases with each write, to identify the newer of the two slots. 0 if there is no tail mark.
+/// </param>
 /// <param name="Position">The last flushed position.</param>
 /// <param name="Segment">The newest segment that may have records. Its header had been flushed.</param>
 internal readonly record struct TailMarkState(ulong Sequence, LogPosition Position, ulong Segment)
@@ -12,15 +14,19 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
     /// <summary>The size of a slot in bytes. Each has its own sector.</summary>
     public const int SlotBytes = 512;
 
-    /// <summary>The distance between the two slots, so that no page of a disk holds both.</summary>
+    /// <summary>
+    /// The distance between the two slots in bytes. It puts them in different disk pages, so that one bad page cannot destroy both.
+    /// </summary>
     public const int SlotDistance = 4096;
 
     public const int FileBytes = SlotDistance + SlotBytes;
 
-    /// <summary>The mark that <see cref="Advance"/> leaves in a new data directory.</summary>
+    /// <summary>
+    /// The initial tail mark of a new data directory. Its sequence is 2 because <see cref="Advance"/> writes it once to each slot.
+    /// </summary>
     public static TailMarkState First => new(Sequence: 2, LogPosition.Start, Segment: 0);
 
-    /// <summary>The offset of this mark in the file.</summary>
+    /// <summary>The file offset of the slot for this tail mark. Successive marks alternate between the two slots.</summary>
     public long Offset => (long)(Sequence & 1) * SlotDistance;
 
     public void Write(Span<byte> slot)
@@ -32,7 +38,9 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
         SealedBlock.Seal(slot, Magic, fields.Length);
     }
 
-    /// <summary>Writes, flushes and returns the next mark. A new file gets it in both slots, so that it survives a bad sector.</summary>
+    /// <summary>
+    /// Writes, flushes and returns the next tail mark. The very first mark is written to both slots, so that it survives a bad sector.
+    /// </summary>
     public TailMarkState Advance(in LogPosition position, ulong segment, DiskRequests disk, Effects effects)
     {
         var next = new TailMarkState(Sequence + 1, position, segment);
@@ -63,7 +71,10 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
     }
 }
 
-/// <summary>A file that records what the segments cannot show: which is the newest, and that its last batch was flushed.</summary>
+/// <summary>
+/// Writes the tail mark, a small file that records two facts that the journal segments cannot prove by themselves: which segment is the
+/// newest, and that its last batch was flushed.
+/// </summary>
 /// <remarks>
 /// Recovery may drop a torn tail, but must never silently drop a flushed entry. Under load, later flush marks prove that earlier batches
 /// were flushed. Nothing follows the last batch before an idle period, so without this file:
@@ -86,23 +97,23 @@ internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
     private readonly DiskRequests _disk = new(tickets, DiskFileKind.TailMark);
     private TailMarkState _newest = durable;
 
-    /// <summary>The last flushed mark.</summary>
+    /// <summary>The newest tail mark that has been flushed to disk.</summary>
     public TailMarkState Durable { get; private set; } = durable;
 
-    /// <summary>Whether a write of a mark is outstanding.</summary>
+    /// <summary>Whether a tail mark is currently being written or flushed.</summary>
     public bool IsBusy => !_disk.IsIdle;
 
-    /// <summary>The first failure, as a text for operators; null if there is none.</summary>
+    /// <summary>An error message for operators that describes the first failed disk request; null if none has failed.</summary>
     public string? Failure => _disk.Failure;
 
-    /// <summary>Writes and flushes a mark. Only one write may be outstanding.</summary>
+    /// <summary>Writes and flushes a new tail mark. The previous write must have completed.</summary>
     public void Write(in LogPosition position, ulong segment, Effects effects)
     {
         Invariant.Holds(!IsBusy);
         _newest = _newest.Advance(position, segment, _disk, effects);
     }
 
-    /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
+    /// <summary>Processes the completion of a disk request. Returns false if the ticket belongs to another component.</summary>
     public bool Completed(DiskTicket ticket, DiskOutcome outcome)
     {
         if (!_disk.Completed(ticket, outcome))

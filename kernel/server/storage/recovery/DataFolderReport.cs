@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Storage;
 /// <summary>One slot of the superblock.</summary>
 /// <param name="Slot">0 or 1.</param>
 /// <param name="Condition">The condition of the slot. The other values are meaningful only if it is valid.</param>
-/// <param name="Generation">The number of the write. The slot with the higher one is in force.</param>
+/// <param name="Generation">A counter that increases with each write. The slot with the higher value is the current one.</param>
 /// <param name="State">The content of the slot.</param>
 internal sealed record SuperblockSlotReport(int Slot, BlockCondition Condition, ulong Generation, SuperblockState State)
 {
@@ -14,7 +14,7 @@ internal sealed record SuperblockSlotReport(int Slot, BlockCondition Condition, 
 /// <summary>One slot of the tail mark.</summary>
 /// <param name="Slot">0 or 1.</param>
 /// <param name="Condition">The condition of the slot. The other values are meaningful only if it is valid.</param>
-/// <param name="Sequence">The number of the write. The slot with the higher one is in force.</param>
+/// <param name="Sequence">A counter that increases with each write. The slot with the higher value is the current one.</param>
 /// <param name="Position">The position up to which the log had been flushed.</param>
 /// <param name="Segment">The newest segment that may have records.</param>
 internal sealed record TailMarkSlotReport(int Slot, BlockCondition Condition, ulong Sequence, LogPosition Position, ulong Segment);
@@ -22,7 +22,7 @@ internal sealed record TailMarkSlotReport(int Slot, BlockCondition Condition, ul
 /// <summary>A record in a journal segment, or a byte range that does not parse as a record.</summary>
 /// <param name="Offset">The offset in the file.</param>
 /// <param name="Bytes">The length in bytes, including header and padding.</param>
-/// <param name="Condition">Valid for an intact record that continues the one before it. Corrupt for anything else but zeros.</param>
+/// <param name="Condition">Valid if the record is intact and directly follows the previous record; otherwise corrupt.</param>
 /// <param name="Position">Index, term and chain value.</param>
 /// <param name="Time">The leader's time stamp.</param>
 /// <param name="BodyBytes">The length of the body.</param>
@@ -57,7 +57,9 @@ internal sealed record JournalSegmentReport(
 internal readonly record struct SnapshotChunkReport(
     long Offset, long Bytes, BlockCondition Condition, SnapshotChunkKind Kind, uint Number, LogPosition Position);
 
-/// <summary>Reads the files of a stopped member for inspection. These pure functions neither decide nor change anything.</summary>
+/// <summary>
+/// Parses the files of a stopped member for inspection. These pure functions only describe the contents, and make no recovery decisions.
+/// </summary>
 internal static class DataFolderReport
 {
     public static IReadOnlyList<SuperblockSlotReport> Superblock(ReadOnlySpan<byte> file, uint newestFormat = FormatVersion.Newest)
@@ -82,7 +84,9 @@ internal static class DataFolderReport
         return slots;
     }
 
-    /// <summary>Reads a journal segment with all records. After a corrupt range, the next record is searched for.</summary>
+    /// <summary>
+    /// Parses a journal segment and all its records. After a corrupt range, parsing resumes at the next valid record header.
+    /// </summary>
     /// <param name="number">The number of the segment.</param>
     /// <param name="diskId">The disk id from the member's superblock. Without it no record can be verified.</param>
     /// <param name="file">The whole file.</param>
@@ -141,7 +145,7 @@ internal static class DataFolderReport
             chunk.Kind, chunk.Number, position);
     }
 
-    /// <summary>Returns the payload of a valid chunk from the bytes that it was read from.</summary>
+    /// <summary>Extracts a valid chunk's payload from the given buffer, which must start at the chunk's header.</summary>
     public static ReadOnlySpan<byte> Payload(ReadOnlySpan<byte> bytes, in SnapshotChunkReport chunk) =>
         bytes[SnapshotChunk.HeaderBytes..(int)chunk.Bytes];
 

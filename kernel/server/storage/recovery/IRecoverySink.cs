@@ -2,27 +2,33 @@ namespace Quorate.Kernel.Storage;
 
 /// <summary>Receives what recovery finds, in this order: the superblock, a snapshot if there is one, then all entries after it.</summary>
 /// <remarks>
-/// The entries are not necessarily committed. In an ensemble of one they are; otherwise only those up to the highest
-/// <see cref="JournalEntry.Commit"/> of any entry so far. The entries after that were in the writer's recent log, so a recent log of the
-/// same size can hold them until they may be applied.
+/// Unless the cluster has a single member, entries are known to be committed only up to the highest <see cref="JournalEntry.Commit"/> seen
+/// so far. Later entries must be buffered until they commit. They fit in the in-memory log before the restart, so they fit again if its
+/// size is unchanged.
 /// </remarks>
 internal interface IRecoverySink : ISnapshotContent
 {
     void Superblock(SuperblockState state);
 
     /// <summary>
-    /// Whether the newest membership makes this member the only voter, so that no peer is sure to have its entries. Corruption then fails
-    /// the start. Otherwise the intact part is kept, and the member is repaired from the others (docs/design.md#corrupt-members).
+    /// Whether this member is the only voter in the newest membership, so that no peer is guaranteed to have its entries. If so, corruption
+    /// makes startup fail. Otherwise the intact part of the log is kept, and the rest is fetched from other members
+    /// (docs/design.md#corrupt-members).
     /// </summary>
     bool IsAlone { get; }
 
     /// <summary>Whether to replay from the earliest available point: the first log entry, or else the oldest snapshot.</summary>
     bool NeedsHistory => false;
 
-    /// <summary>Whether the snapshot is read. Otherwise only the entries after it are delivered.</summary>
+    /// <summary>
+    /// Whether recovery should load the snapshot. If false, it skips the snapshot and delivers only the entries that follow it.
+    /// </summary>
     bool NeedsSnapshot => true;
 
-    /// <summary>Whether a journal that begins with the first entry is delivered although all snapshots are lost.</summary>
+    /// <summary>
+    /// Whether recovery should fall back to replaying the whole journal if no snapshot is intact. This requires a journal that still begins
+    /// at log index 1.
+    /// </summary>
     bool Salvages => false;
 
     /// <summary>
@@ -31,7 +37,8 @@ internal interface IRecoverySink : ISnapshotContent
     void SnapshotLost();
 
     /// <summary>
-    /// Receives each intact record that may belong to the log, even if earlier corruption prevents its delivery as an entry.
+    /// Receives every intact record that may belong to the log, including those that follow a corrupt record and are therefore not passed
+    /// to <c>Entry</c>.
     /// </summary>
     void Record(in JournalEntry entry, ReadOnlySpan<byte> body)
     {

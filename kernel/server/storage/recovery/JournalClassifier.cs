@@ -7,13 +7,15 @@ internal enum RecordStatus : byte
     Valid,
     /// <summary>Replaced by a later segment or an installed snapshot. Recovery ignores it.</summary>
     Superseded,
-    /// <summary>Incomplete, and after everything that a flush mark covers. The next start removes it.</summary>
+    /// <summary>Part of a write that a crash interrupted, and not known to have been flushed. The next startup discards it.</summary>
     Torn,
-    /// <summary>Corruption of a part of the log.</summary>
+    /// <summary>Should be part of the log, but is corrupt.</summary>
     Corrupt,
 }
 
-/// <summary>Determines the status of records from the result of recovery. Changes nothing.</summary>
+/// <summary>
+/// Classifies journal records as valid, superseded, torn or corrupt, based on the result of a recovery. It does not modify the journal.
+/// </summary>
 /// <param name="segments">All segments, sorted by number. Their records are not used.</param>
 /// <param name="firstSegment">The first segment of the log, from the superblock.</param>
 /// <param name="namedSegment">The segment that the tail mark names.</param>

@@ -14,10 +14,12 @@ internal sealed class RecoveredSegment(ulong number, long length, SegmentPreambl
     /// <summary>The index of the first record.</summary>
     public LogIndex First => preamble.Header.First;
 
-    /// <summary>The position before the first record.</summary>
+    /// <summary>The log position of the entry that precedes the segment's first record.</summary>
     public LogPosition Before => preamble.Header.Before;
 
-    /// <summary>The index at which a later segment begins. Records from this index on are superseded.</summary>
+    /// <summary>
+    /// The log index at which a later segment takes over. This segment's records at or above that index are no longer part of the log.
+    /// </summary>
     public LogIndex Ceiling { get; set; } = LogIndex.Max;
 }
 

@@ -5,9 +5,9 @@ internal sealed partial class Recovery
 {
     private static readonly DiskFile SuperblockFile = new(DiskFileKind.Superblock, 0);
 
-    private readonly List<DiskFile> _toSetAside = [];   // without the superblock
-    private byte[] _manifest = [];                      // empty if nothing is set aside
-    private SegmentHeader? _emptySegment;               // takes the place of a newest segment that does not show where the log ends
+    private readonly List<DiskFile> _toSetAside = [];   // files to copy before a repair; the superblock is copied separately
+    private byte[] _manifest = [];                      // the set-aside manifest to write; empty if none is needed
+    private SegmentHeader? _emptySegment;               // an empty segment to create if corruption has left the end of the log unknown
 
     private void Conclude(Effects effects)
     {
@@ -39,7 +39,8 @@ internal sealed partial class Recovery
             SetRepairTarget();
         else if (_image!.State.RepairTarget.IsReachedAt(_journal.Last))
             _image = _image with { State = _image.State with { RepairTarget = RepairTarget.None } };
-        // Open an empty segment, so that the next start does not report the same loss. The repair may never write to the journal.
+        // If the end of the log is unknown, create an empty segment now, so that the next startup does not report the same corruption
+        // again. The repair itself might never write a new segment.
         if (Corruption is { ExpectedEnd: null } && !_snapshotIsLost)
             _emptySegment = new(NextSegmentNumber, _image!.State.DiskId, End);
         if (_isRewritten)
@@ -47,10 +48,11 @@ internal sealed partial class Recovery
         WriteConclusion(effects);
     }
 
-    // An unfinished repair proves that other members exist, even if the entries that added them have been set aside.
+    // A member with an unfinished repair is never treated as the only voter. Repairs start only in multi-member clusters, and the entries
+    // that added the other members may be among those lost.
     private bool IsAlone => sink.IsAlone && _image!.State.RepairTarget.IsReachedAt(_journal!.Last);
 
-    /// <summary>The end of the log without the corruption; null if it is unknown.</summary>
+    /// <summary>Where the log would end if nothing were corrupt; null if that is unknown.</summary>
     private LogPosition? IntactEnd
     {
         get
@@ -61,7 +63,8 @@ internal sealed partial class Recovery
         }
     }
 
-    // Set all files aside, so that the copy is a complete data directory. A restart that finds the same corruption adds nothing.
+    // Copy all files to the set-aside directory, not just the corrupt ones, so that it is a complete data directory. Files that an earlier
+    // startup already copied are skipped.
     private bool TryPrepareSetAside()
     {
         if (_hasTailMark)
@@ -99,8 +102,8 @@ internal sealed partial class Recovery
 
     private LogPosition End => _snapshotIsLost ? LogPosition.Start : _journal!.Last;
 
-    // Each step begins when the requests of the previous one have succeeded. So the evidence of a loss stays until the copies and both
-    // slots of the superblock record it.
+    // Each step starts only after the previous step's disk requests have succeeded. This ensures that corrupt files are changed only after
+    // they have been copied and both superblock slots record the repair target, so a crash cannot hide the data loss.
     private void WriteConclusion(Effects effects)
     {
         while (_step != Step.Drop && _disk.IsIdle)

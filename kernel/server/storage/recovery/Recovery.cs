@@ -3,26 +3,31 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The result of recovery.</summary>
 internal enum RecoveryResult : byte
 {
-    /// <summary>Recovery has not ended.</summary>
+    /// <summary>Recovery is still in progress.</summary>
     Reading,
-    /// <summary>The folder is new, or its first start was interrupted before any member could rely on it. It now has a tail mark.</summary>
+    /// <summary>
+    /// The data directory is new, or its first startup was interrupted before other members could rely on it. Recovery has created its
+    /// initial tail mark.
+    /// </summary>
     Empty,
-    /// <summary>The member has its whole state.</summary>
+    /// <summary>The member's complete state was recovered.</summary>
     Recovered,
     /// <summary>
     /// The intact part of the state was recovered, and a copy of the corrupt directory was set aside. The member is under repair until it
     /// regains every entry that it may have acknowledged. This happens only in a cluster of several members.
     /// </summary>
     Corrupt,
-    /// <summary>The folder must not be used as it is. <see cref="Recovery.Refusal"/> has the reason. Nothing was changed.</summary>
+    /// <summary>
+    /// The server must not start from this data directory, which was left unchanged. <see cref="Recovery.Refusal"/> has the reason.
+    /// </summary>
     Refused,
 }
 
-/// <summary>The state with which the components of a member start.</summary>
+/// <summary>The recovered contents of a data directory, from which the member's storage components are initialized.</summary>
 /// <param name="Superblock">The superblock. Its state names the snapshot that was delivered.</param>
 /// <param name="Last">The position of the last entry delivered, or of the snapshot.</param>
 /// <param name="Commit">The last entry that is known to be committed. In an ensemble of one, all entries are.</param>
-/// <param name="Journal">The start of the journal.</param>
+/// <param name="Journal">The initial state of the journal.</param>
 /// <param name="Snapshots">The snapshot files that are kept.</param>
 /// <param name="NextSnapshot">The next unused snapshot number.</param>
 /// <param name="Notes">Notes for operators, such as a torn tail or a corrupt snapshot that was not needed.</param>
@@ -78,7 +83,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     private readonly List<string> _notes = [];
     private readonly List<(ulong Number, long Length)> _journals = [];
     private readonly List<(ulong Number, long Length)> _snapshots = [];
-    private readonly List<ulong> _replaced = [];   // segments of a history that an installed snapshot has replaced
+    private readonly List<ulong> _replaced = [];   // old segments that a snapshot from the leader has made obsolete
     private bool _hasSuperblock;
     private bool _hasTailMark;
     private bool _hasManifest;
@@ -86,7 +91,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     private Step _step;
     private DiskTicket _ticket;
     private DiskFile _file;
-    private int _reading;   // index of the segment whose header is read
+    private int _reading;   // index into _journals of the segment whose header is being read
     private SuperblockImage? _image;
     private byte[] _otherSlot = [];
     private TailMarkState _mark;
@@ -95,12 +100,12 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     private SnapshotReader? _snapshot;
     private JournalRecovery? _journal;
     private RecoveredSegment? _segment;   // the segment that is being read
-    private bool _isRewritten;      // the superblock has changed
-    private bool _snapshotIsLost;   // if so, a server gets no entries, since there is no state to apply them to
+    private bool _isRewritten;      // recovery has changed the superblock, so both slots must be rewritten
+    private bool _snapshotIsLost;   // no snapshot is intact, so there is no state to apply journal entries to
     private bool _isCorrupt;
-    private LogIndex? _gapAfter;    // where an earlier attempt to read the history has ended
+    private LogIndex? _gapAfter;    // the last entry before a gap that stopped an earlier replay attempt
 
-    /// <summary>The result so far.</summary>
+    /// <summary>The outcome of recovery; <c>Reading</c> while it is still in progress.</summary>
     public RecoveryResult Result { get; private set; }
 
     /// <summary>Why the data directory was rejected: the file, the offset, and the remedy.</summary>
@@ -109,12 +114,14 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     /// <summary>The corruption in the log, if there is any.</summary>
     public JournalCorruption? Corruption { get; private set; }
 
-    /// <summary>The position of the torn tail, if there is one that may be removed.</summary>
+    /// <summary>
+    /// Where the torn write at the end of the journal begins; null if there is none, or unless the result is <c>Recovered</c>.
+    /// </summary>
     public TornTail? TornAt => Result == RecoveryResult.Recovered ? _journal?.TornAt : null;
 
     public RecoveredFolder? Folder { get; private set; }
 
-    /// <summary>The files that this or an earlier recovery has set aside.</summary>
+    /// <summary>The copies of a corrupt data directory's files, saved by this or an earlier recovery.</summary>
     public SetAsideFiles SetAside { get; } = new(tickets);
 
     public void Begin(Effects effects)
@@ -123,7 +130,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         effects.DiskList(_ticket);
     }
 
-    /// <summary>Processes a completion and continues.</summary>
+    /// <summary>Processes the completion of a disk request and starts the next step of recovery.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
         if (Result != RecoveryResult.Reading)
@@ -132,7 +139,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
             ChangeCompleted(ticket, outcome, effects);
         else if (outcome == DiskOutcome.Done)
             ReadCompleted(ticket, bytes, effects);
-        else   // only listed files are read, so even a missing one may be intact
+        else   // the file was in the directory listing, so even "missing" is a read error, not corruption
             ReadFailed(effects);
     }
 
@@ -140,7 +147,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     {
         if (_step == Step.SegmentHeaders)
         {
-            // Only the later headers and the snapshot show whether this segment is needed.
+            // Do not fail yet: the snapshot may contain all of this segment's entries. That is known only after the later segment headers
+            // and the snapshot have been read.
             var (number, length) = _journals[_reading++];
             _journal!.AddUnreadable(number, length);
             ReadNextSegmentHeader(effects);
@@ -259,7 +267,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         _image = second is not null && (first is null || second.Generation > first.Generation) ? second : first;
         if (_image is null)
         {
-            // The second slot is written only after the first is durable, and nothing relies on a generation before both are.
+            // Neither slot is valid. The second slot is written only after the first is durable, so if it is blank, the very first
+            // superblock write may have been interrupted. Nothing relies on a write until it is in both slots.
             if (b == BlockCondition.Blank)
                 BeginTailMark(effects);
             else
@@ -328,7 +337,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         Invariant.Holds(_mark == TailMarkState.First);
     }
 
-    // Flush the slot that was read before the other is overwritten. Otherwise a power failure could tear both.
+    // The superblock and tail mark slots that were just read may exist only in the page cache. Flush them before the other slot of either
+    // file is overwritten, or a power failure could destroy both slots.
     private void FlushSlots(Effects effects)
     {
         _step = Step.FlushSlots;
@@ -418,7 +428,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
             TrySnapshot(effects);
         else
         {
-            // The journal is still read, because it shows what the member may have acknowledged, and whether it is alone.
+            // No snapshot is intact. Read the journal anyway, because it shows which entries the member may have acknowledged, and whether
+            // it is the only voter.
             _snapshotIsLost = true;
             BeginJournal(IsSalvaged ? LogPosition.Start : _image!.State.Snapshot.Position, effects);
         }
@@ -464,7 +475,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
 
     private bool HasGapInHistory => sink.NeedsHistory && !_snapshotIsLost && _journal!.Last.Index < _image!.State.Snapshot.Position.Index;
 
-    // No server needs the entries before the newest snapshot, so corruption among them only shortens the history.
+    // Replaying the full history hit a gap before the newest snapshot. That is not an error, because a server does not need those entries.
+    // Start over from a snapshot that follows the gap.
     private void BeginAgainWithSnapshot(Effects effects)
     {
         sink.SnapshotLost();

@@ -1,10 +1,13 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>
-/// The copies that recovery makes of a corrupt data directory's files. They are deleted only when the member durably holds all their
-/// entries again, in the same history (docs/design/storage.md#files-set-aside).
+/// Tracks the copies that recovery makes of a corrupt data directory's files. The copies are deleted only when the member durably holds all
+/// of the same log entries again (docs/design/storage.md#files-set-aside).
 /// </summary>
-/// <remarks>The manifest names the member and the last entry of the copies. It is written before them, and deleted after them.</remarks>
+/// <remarks>
+/// A manifest file records the member's disk id and the last log entry in the copies. It is written before the copies and deleted after
+/// them.
+/// </remarks>
 internal sealed class SetAsideFiles(DiskTickets tickets)
 {
     /// <summary>The size of the manifest in bytes: one sector.</summary>
@@ -19,17 +22,20 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     private readonly List<DiskFile> _copies = [];
     private readonly HashSet<DiskFile> _originals = [];
     private bool _isOwn;       // the manifest is intact, and this member wrote it
-    private bool _isApplied;   // the state of the member contains End
+    private bool _isApplied;   // the member's state machine includes the entry at End
 
     /// <summary>Whether there are no copies.</summary>
     public bool IsEmpty => _copies.Count == 0;
 
-    /// <summary>The last entry of the copies; null if it is unknown. Then only the operator deletes them.</summary>
+    /// <summary>The last log entry in the set-aside copies. If it is unknown (null), the copies are never deleted automatically.</summary>
     public LogPosition? End { get; private set; }
 
     public bool HasCopyOf(DiskFile file) => _originals.Contains(file);
 
-    /// <summary>Returns the highest file number of this kind among the copies; 0 if there is none. New files must not reuse it.</summary>
+    /// <summary>
+    /// Returns the highest number of any set-aside file of the given kind; 0 if there is none. New files must get higher numbers, so that
+    /// they are not mistaken for files that were already copied.
+    /// </summary>
     public ulong LastNumberOf(DiskFileKind kind)
     {
         var last = 0UL;
@@ -56,8 +62,8 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     }
 
     /// <summary>
-    /// Returns whether more files may be set aside. There is only one set of copies, and it belongs to a single repair. The superblock is
-    /// copied last, so a set without it was interrupted and may be completed.
+    /// Returns whether more files may be copied to the set-aside directory, which holds the files of only one repair at a time. The
+    /// superblock is copied last, so if it is missing, the copying was interrupted and may be resumed.
     /// </summary>
     /// <param name="isUnderRepair">Whether the superblock has a repair target from an earlier start.</param>
     /// <param name="hasNewFiles">Whether the folder has files without a copy.</param>
@@ -69,12 +75,15 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
         return _isOwn && (isUnderRepair || !hasNewFiles || wasInterrupted);
     }
 
-    /// <summary>Prepares for further copies, and returns the manifest that must be durable before them.</summary>
+    /// <summary>
+    /// Records that more files are about to be set aside. Returns the updated manifest, which must be durable before they are copied.
+    /// </summary>
     /// <param name="diskId">The disk id of the member.</param>
-    /// <param name="end">The last entry of these files; null if it is unknown.</param>
+    /// <param name="end">The last log entry in the files to be copied; null if it is unknown.</param>
     public byte[] Extend(ulong diskId, LogPosition? end)
     {
-        // The later entry's history is known to include the earlier entry only if both have the same term.
+        // End must cover both the existing copies and the new ones. If both end in the same term, the longer log includes the shorter.
+        // Otherwise the logs may have diverged, so End becomes unknown.
         if (IsEmpty)
             End = end;
         else if (End is { } former && end is { } added && former.Term == added.Term)
@@ -90,17 +99,23 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
         return manifest;
     }
 
-    /// <summary>Records that the state of the member ends at a position. Equal positions have equal histories.</summary>
+    /// <summary>
+    /// Records that the member has applied the entry at the given position. If that is the last entry in the set-aside copies, the member
+    /// has regained all of their entries.
+    /// </summary>
     public void Applied(in LogPosition position) => _isApplied |= position == End;
 
     /// <summary>
-    /// Records a received snapshot. A later entry of the same term comes from the same leader, so its history contains the earlier one. A
-    /// later term proves nothing.
+    /// Records that a snapshot from the leader was installed. It is known to contain the set-aside entries if it ends at their last entry,
+    /// or later in the same term. A snapshot from a later term may lack them.
     /// </summary>
     public void Installed(in LogPosition position) =>
         _isApplied |= position == End || (End is { } end && position.Term == end.Term && position.Index > end.Index);
 
-    /// <summary>Deletes the copies if the member holds their last entry durably. Returns whether it has begun to do so now.</summary>
+    /// <summary>
+    /// Deletes the set-aside copies once the member has applied and flushed their last entry. Returns true if this call started the
+    /// deletion.
+    /// </summary>
     /// <param name="flushed">The last entry that is durable.</param>
     /// <param name="effects">Receives the disk requests.</param>
     public bool DeleteIfContained(LogIndex flushed, Effects effects)
@@ -115,7 +130,10 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
         return true;
     }
 
-    /// <summary>Processes the completion of a deletion. A failure only costs space.</summary>
+    /// <summary>
+    /// Processes the completion of a file deletion, and deletes the manifest after the last copy. Failures are ignored, because a leftover
+    /// file only wastes disk space.
+    /// </summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
         Invariant.Holds(_disk.Completed(ticket, outcome));

@@ -1,7 +1,9 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The header of a backup file: the origin and the contents of the snapshot that follows.</summary>
-/// <remarks>A sealed block of <see cref="Bytes"/> bytes. The snapshot follows unchanged, as in the data folder.</remarks>
+/// <summary>The header of a backup file. It records where the backup came from, and summarizes its contents.</summary>
+/// <remarks>
+/// The header is a checksummed block of <see cref="Bytes"/> bytes. It is followed by a snapshot in the same format as in a data directory.
+/// </remarks>
 internal sealed record BackupHeader
 {
     public const int Bytes = 4096;
@@ -15,24 +17,27 @@ internal sealed record BackupHeader
     /// <summary>The format version of the ensemble.</summary>
     public required uint Format { get; init; }
 
-    /// <summary>The member whose state was saved; 0 if its folder does not say.</summary>
+    /// <summary>The id of the member whose state was saved; 0 if it could not be determined from the data directory.</summary>
     public required ServerId Member { get; init; }
 
-    /// <summary>The newest term that this member knew.</summary>
+    /// <summary>The highest term that the member had seen when the backup was taken.</summary>
     public required Term Term { get; init; }
 
     public required WallTime Taken { get; init; }
 
     /// <summary>
-    /// Whether a majority confirmed that the backup holds everything that had been acknowledged. Otherwise it holds the state of that one
-    /// member, which may lack acknowledged writes and contain writes that were never acknowledged.
+    /// Whether a majority confirmed that the backup holds every acknowledged write. If false, it holds only one member's local state, which
+    /// may lack acknowledged writes and contain uncommitted ones.
     /// </summary>
     public bool IsConfirmed { get; init; }
 
     /// <summary>Whether the member knew that it had lost acknowledged entries.</summary>
     public bool LacksAcknowledged { get; init; }
 
-    /// <summary>Whether this is a point-in-time backup at a zxid chosen by the operator. Such a backup is never confirmed.</summary>
+    /// <summary>
+    /// Whether this is a point-in-time backup at a zxid chosen by the operator. It omits later writes, so <c>IsConfirmed</c> is always
+    /// false.
+    /// </summary>
     public bool IsEarlier { get; init; }
 
     public required SnapshotPointer Snapshot { get; init; }
@@ -44,14 +49,14 @@ internal sealed record BackupHeader
 
     public required Digest Digest { get; init; }
 
-    /// <summary>The number of znodes, including those of the system.</summary>
+    /// <summary>The number of znodes, including system znodes such as /zookeeper.</summary>
     public required int Znodes { get; init; }
 
     public required int Ephemerals { get; init; }
 
     public required int Sessions { get; init; }
 
-    /// <summary>The membership, encoded by consensus.</summary>
+    /// <summary>The cluster membership, in the consensus layer's encoding.</summary>
     public required byte[] Membership { get; init; }
 
     private byte Flags =>

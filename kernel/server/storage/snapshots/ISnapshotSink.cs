@@ -6,6 +6,6 @@ internal interface ISnapshotSink
     /// <summary>Returns the buffer for a content record of <paramref name="length"/> bytes. Fill it before the next call.</summary>
     Span<byte> Record(int length);
 
-    /// <summary>Whether so many chunks are in flight that a cursor should wait if it can.</summary>
+    /// <summary>Whether the write backlog has reached its limit, so that the producer should pause if it can.</summary>
     bool IsFull { get; }
 }

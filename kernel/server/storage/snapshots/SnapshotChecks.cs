@@ -15,7 +15,9 @@ internal sealed class SnapshotChecks(ulong snapshot, ISnapshotContent content)
     /// <summary>The last entry that the snapshot contains. Known after the first chunk.</summary>
     public LogPosition Position { get; private set; }
 
-    /// <summary>Returns whether a header belongs to the next chunk.</summary>
+    /// <summary>
+    /// Returns whether the given chunk header is the one expected next, judging by its snapshot number, chunk number and kind.
+    /// </summary>
     public bool IsNext(in SnapshotChunk chunk) =>
         chunk.Snapshot == snapshot && chunk.Number == Next && (chunk.Kind == SnapshotChunkKind.Header) == (Next == 0)
         && chunk.Kind is SnapshotChunkKind.Header or SnapshotChunkKind.Content or SnapshotChunkKind.Trailer;

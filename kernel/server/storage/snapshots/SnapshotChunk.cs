@@ -3,11 +3,13 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The kinds of snapshot chunks.</summary>
 internal enum SnapshotChunkKind : byte
 {
-    /// <summary>The first chunk: the position of the snapshot, and the header of its content.</summary>
+    /// <summary>
+    /// The first chunk. It holds the log position of the snapshot's last entry, followed by the state machine's own header.
+    /// </summary>
     Header = 1,
-    /// <summary>Content records, each after its length (4 bytes).</summary>
+    /// <summary>A chunk of state machine records, each prefixed with its 4-byte length.</summary>
     Content = 2,
-    /// <summary>The last chunk: values that the content must match.</summary>
+    /// <summary>The last chunk. It holds the state digest against which the loaded content is verified.</summary>
     Trailer = 3,
 }
 

@@ -2,7 +2,9 @@ namespace Quorate.Kernel.Storage;
 
 internal sealed partial class SnapshotFiles
 {
-    /// <summary>Checks that each reader has one pin, and that only a pin delays a deletion.</summary>
+    /// <summary>
+    /// Checks that there is exactly one pin per snapshot reader, and that an obsolete snapshot is kept only while it is pinned.
+    /// </summary>
     public void CheckInvariants(int readers)
     {
         _disk.CheckInvariants();

@@ -3,7 +3,9 @@ namespace Quorate.Kernel.Storage;
 /// <summary>An existing snapshot file and its size.</summary>
 internal readonly record struct SnapshotSpan(ulong Number, long Bytes);
 
-/// <summary>Keeps the snapshot files. Deletes a file when the superblock no longer names it and no read is under way.</summary>
+/// <summary>
+/// Tracks the snapshot files on disk. Deletes a file once the superblock no longer refers to it and nothing is reading it.
+/// </summary>
 /// <param name="tickets">Issues the tickets.</param>
 /// <param name="present">The existing snapshots.</param>
 /// <param name="next">The next unused snapshot number.</param>
@@ -11,7 +13,7 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
 {
     private readonly DiskRequests _disk = new(tickets, DiskFileKind.Snapshot);
     private readonly List<SnapshotSpan> _present = new(present);
-    private readonly List<ulong> _pinned = [];     // a snapshot's number, once for each of its readers
+    private readonly List<ulong> _pinned = [];     // numbers of the snapshots being read, with one element per reader
     private readonly List<ulong> _unwanted = [];   // snapshots to delete when their last reader has finished
     private ulong _next = next;
 
@@ -41,7 +43,7 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
         return 0;
     }
 
-    /// <summary>Keeps a snapshot for a reader until <see cref="Unpin"/>.</summary>
+    /// <summary>Protects the given snapshot from deletion until the reader calls <see cref="Unpin"/>.</summary>
     public void Pin(ulong number)
     {
         Invariant.Holds(BytesOf(number) > 0);
@@ -56,7 +58,10 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
             Drop(number, effects);
     }
 
-    /// <summary>Deletes the snapshots that a durable superblock does not name. A failure only costs space until the next start.</summary>
+    /// <summary>
+    /// Deletes the snapshots that the given durable superblock no longer refers to. A failed deletion only wastes disk space until the next
+    /// startup.
+    /// </summary>
     public void KeepOnly(SuperblockState durable, Effects effects)
     {
         for (var i = _present.Count - 1; i >= 0; i--)
@@ -71,10 +76,10 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
         }
     }
 
-    /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
+    /// <summary>Processes the completion of a disk request. Returns false if the ticket belongs to another component.</summary>
     public bool Completed(DiskTicket ticket, DiskOutcome outcome) => _disk.Completed(ticket, outcome);
 
-    /// <summary>Deletes a snapshot that no superblock names and nobody reads.</summary>
+    /// <summary>Deletes the given snapshot. It must not be pinned, and the superblock must not refer to it.</summary>
     public void Drop(ulong number, Effects effects)
     {
         Invariant.Holds(!_pinned.Contains(number));

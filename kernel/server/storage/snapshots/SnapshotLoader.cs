@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>Reads a received snapshot back from its complete file, verifies it, and delivers its content.</summary>
+/// <summary>Loads a snapshot that was received from another member and is already complete on disk, verifying it as it is read.</summary>
 internal sealed class SnapshotLoader(SnapshotSpan snapshot, ISnapshotContent content, DiskTickets tickets)
 {
     private readonly FileScan _scan = new(tickets);

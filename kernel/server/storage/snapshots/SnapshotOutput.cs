@@ -11,11 +11,16 @@ internal enum SnapshotProgress : byte
     Flushing,
     /// <summary>The file is complete and durable. The superblock may point to it.</summary>
     Finished,
-    /// <summary>The snapshot was given up, as after a disk error. The file is being deleted. The server continues without it.</summary>
+    /// <summary>
+    /// The snapshot was abandoned, for example after a disk error, and its file is being deleted. The server keeps running.
+    /// </summary>
     Abandoned,
 }
 
-/// <summary>Writes chunks to a new snapshot file, which ends up durable or deleted. One snapshot at a time.</summary>
+/// <summary>
+/// The base class for writing a snapshot file chunk by chunk, one snapshot at a time. The file is flushed when it is complete, or deleted
+/// if the snapshot is abandoned.
+/// </summary>
 /// <param name="bytesInFlightLimit">The outstanding write bytes at which <see cref="IsFull"/> becomes true.</param>
 /// <param name="tickets">Issues the tickets.</param>
 /// <param name="owner">The ticket owner, which routes completions back to this component.</param>
@@ -23,18 +28,21 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
 {
     private DiskRequests _disk = new(tickets, owner);
     private DiskFile _file;
-    private long _offset;   // of the next write
+    private long _offset;   // the file offset of the next write
     private bool _dropRequested;
 
     public SnapshotProgress Progress { get; protected set; }
 
-    /// <summary>The number of the snapshot on this member, and its position.</summary>
+    /// <summary>The snapshot's local file number, and the log position of its last entry.</summary>
     public SnapshotPointer Pointer { get; private set; }
 
     /// <summary>Why the snapshot was abandoned; null if it was not.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>The total size of the complete chunks. This is the current chunk's offset, and finally the file size.</summary>
+    /// <summary>
+    /// The total size of all completed chunks. It equals the current chunk's file offset while writing, and the file size once the snapshot
+    /// is finished.
+    /// </summary>
     public long Bytes => _offset + ChunkStart;
 
     /// <summary>Whether the write backlog has reached its limit, so that the producer should pause.</summary>
@@ -46,12 +54,12 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
     /// <summary>The complete chunks that are not submitted yet, followed by the partial current chunk.</summary>
     protected Arena Chunks { get; } = new(initial: 4096, kept: 8 << 20);
 
-    /// <summary>Where the present chunk begins in <see cref="Chunks"/>.</summary>
+    /// <summary>The offset in <see cref="Chunks"/> of the chunk that is being filled.</summary>
     protected int ChunkStart { get; set; }
 
     protected Span<byte> PresentChunk => Chunks[new(ChunkStart, Chunks.Length - ChunkStart)];
 
-    /// <summary>Writes the complete chunks with one write.</summary>
+    /// <summary>Submits all completed chunks to the disk in a single write.</summary>
     public void Submit(Effects effects)
     {
         if (ChunkStart == 0)
@@ -66,7 +74,7 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
         (_offset, ChunkStart) = (Bytes, 0);
     }
 
-    /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
+    /// <summary>Processes the completion of a disk request. Returns false if the ticket belongs to another component.</summary>
     public bool Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
         if (!_disk.Completed(ticket, outcome))
@@ -99,7 +107,7 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
         Chunks.Clear();
     }
 
-    // A write that completes after the deletion would create the file again.
+    // Delete the file only when no writes are outstanding, because a write that ran after the deletion would recreate it.
     private void DropWhenIdle(Effects effects)
     {
         if (!_disk.IsIdle || _dropRequested)

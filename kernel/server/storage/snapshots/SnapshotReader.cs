@@ -13,7 +13,7 @@ internal enum SnapshotReadResult : byte
     Newer,
 }
 
-/// <summary>Reads a snapshot file after a start: verifies it chunk by chunk and delivers its content record by record.</summary>
+/// <summary>Reads a snapshot file from disk, verifying it chunk by chunk and delivering its content record by record.</summary>
 internal sealed class SnapshotReader(ulong snapshot, ISnapshotContent content)
 {
     private readonly SnapshotChecks _checks = new(snapshot, content);
@@ -21,13 +21,13 @@ internal sealed class SnapshotReader(ulong snapshot, ISnapshotContent content)
     /// <summary>The last entry that the snapshot contains. Known after the first chunk.</summary>
     public LogPosition Position => _checks.Position;
 
-    /// <summary>The format version, if it is a newer one.</summary>
+    /// <summary>The snapshot's format version. Set only if it is too new for this binary to read.</summary>
     public uint Version { get; private set; }
 
     /// <summary>The error, with file, offset and chunk; null if there is none.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Delivers the complete chunks in the window.</summary>
+    /// <summary>Verifies and delivers all complete chunks that <paramref name="scan"/> has buffered.</summary>
     public SnapshotReadResult Advance(FileScan scan)
     {
         while (true)

@@ -1,13 +1,18 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The result of processing a portion in a <see cref="SnapshotReceiver"/>.</summary>
+/// <summary>The result of passing a received portion of a snapshot file to a <see cref="SnapshotReceiver"/>.</summary>
 internal enum SnapshotReceiveResult : byte
 {
     /// <summary>The portion was accepted. <see cref="SnapshotReceiver.Wanted"/> has advanced.</summary>
     Taken,
-    /// <summary>A repeated portion, or earlier ones are missing. <see cref="SnapshotReceiver.Wanted"/> says where to continue.</summary>
+    /// <summary>
+    /// The portion was ignored because it is a duplicate or arrived out of order. The sender should continue at
+    /// <see cref="SnapshotReceiver.Wanted"/>.
+    /// </summary>
     NotNext,
-    /// <summary>The portion was corrupted on the way and dropped. It is needed again from <see cref="SnapshotReceiver.Wanted"/>.</summary>
+    /// <summary>
+    /// The portion was corrupted in transit and was dropped. The sender must resend from <see cref="SnapshotReceiver.Wanted"/>.
+    /// </summary>
     Corrupted,
     /// <summary>The snapshot was abandoned. <see cref="SnapshotOutput.Failure"/> has the reason.</summary>
     Abandoned,
@@ -27,20 +32,21 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
     : SnapshotOutput(bytesInFlightLimit, tickets, DiskTickets.SnapshotReceiver)
 {
     /// <summary>
-    /// How many times a chunk may arrive corrupted before the transfer is abandoned, since the network is then not the cause.
+    /// How many times the same chunk may arrive corrupted. One more failure abandons the transfer, because repeated corruption is unlikely
+    /// to be a transient network error.
     /// </summary>
     public const int CorruptedMax = 3;
 
     private SnapshotChecks? _checks;
     private int _corrupted;
 
-    /// <summary>The offset of the next portion.</summary>
+    /// <summary>The offset in the snapshot file of the next byte expected from the sender.</summary>
     public long Wanted => Bytes + PresentChunk.Length;
 
     /// <summary>Begins to receive a snapshot.</summary>
-    /// <param name="pointer">Its number on this member, and its position as announced by the sender.</param>
-    /// <param name="source">Its number on the sender.</param>
-    /// <param name="content">Receives the content, which is invalid unless the snapshot is finished.</param>
+    /// <param name="pointer">The snapshot's local file number, and its log position as announced by the sender.</param>
+    /// <param name="source">The snapshot's file number on the sender.</param>
+    /// <param name="content">Receives the content, which must not be used until the whole snapshot has been received.</param>
     public void Begin(in SnapshotPointer pointer, ulong source, ISnapshotContent content)
     {
         BeginFile(pointer);
@@ -66,8 +72,8 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
         return SnapshotReceiveResult.Taken;
     }
 
-    // Processes the next chunk if it is complete. A chunk with a correct checksum was not corrupted on the way, so an error in its content
-    // is final.
+    // Processes the next chunk if it has arrived completely. Sets isFinal if resending cannot fix the problem, as when the checksum is
+    // correct but the content is invalid.
     private bool TakeChunk(out string? problem, out bool isFinal)
     {
         (problem, isFinal) = (null, false);

@@ -3,13 +3,16 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The result of a disk request of a <see cref="SnapshotSource"/>.</summary>
 internal enum SnapshotSourceResult : byte
 {
-    /// <summary>The request was not made here.</summary>
+    /// <summary>The completion is not for this source's outstanding read.</summary>
     NotMine,
     /// <summary>
-    /// The first <see cref="SnapshotSource.Length"/> bytes of the read at <see cref="SnapshotSource.Offset"/> may be sent.
+    /// The read succeeded. Its first <see cref="SnapshotSource.Length"/> bytes may be sent as the portion at file offset
+    /// <see cref="SnapshotSource.Offset"/>.
     /// </summary>
     Ready,
-    /// <summary>No chunk begins at the offset that the receiver requested. It has to start again at the beginning.</summary>
+    /// <summary>
+    /// The receiver asked to resume at an offset that is not a chunk boundary. The transfer must restart from the beginning.
+    /// </summary>
     Misplaced,
     /// <summary>The file is corrupt or cannot be read. <see cref="SnapshotSource.Problem"/> has the details.</summary>
     Corrupt,
@@ -27,30 +30,32 @@ internal enum SnapshotSourceResult : byte
 /// <param name="tickets">Issues the tickets.</param>
 internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTickets tickets)
 {
-    /// <summary>The state of the verification between two portions.</summary>
+    /// <summary>
+    /// The checksum verification state that is carried from one read to the next, because a chunk can span several reads.
+    /// </summary>
     private struct Place
     {
-        public long Left;             // bytes of the present chunk after the portion
-        public uint Checksum;         // of the chunk's payload so far
+        public long Left;             // payload bytes of the current chunk that have not been read yet
+        public uint Checksum;         // the running checksum of the current chunk's payload
         public SnapshotChunk Chunk;
-        public bool HasChunk;         // whether a chunk header was read since the last change of the offset
+        public bool HasChunk;         // whether a chunk header has been read since the last seek
         public bool IsResuming;
     }
 
-    private DiskTicket _ticket;       // of the outstanding read; default if there is none
-    private Place _at, _before;       // after the last portion, and before it
+    private DiskTicket _ticket;       // the ticket of the outstanding read; default if there is none
+    private Place _at, _before;       // verification state after the last read, and before it in case it is repeated
 
     public SnapshotPointer Pointer => pointer;
 
     public long Bytes => bytes;
 
-    /// <summary>The offset of the last portion.</summary>
+    /// <summary>The file offset of the most recently read portion.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>The length of the last portion.</summary>
+    /// <summary>The length of the most recently read portion, in bytes.</summary>
     public int Length { get; private set; }
 
-    /// <summary>The end of the last portion.</summary>
+    /// <summary>The file offset just past the most recently read portion.</summary>
     public long End => Offset + Length;
 
     public bool IsReading => _ticket != default;
@@ -58,8 +63,10 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
     /// <summary>The corruption that was found, with file and offset; null if there was none.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Begins to read a portion.</summary>
-    /// <param name="offset">The end or the start of the last portion, or the start of a chunk.</param>
+    /// <summary>Starts a disk read for a portion of the snapshot file.</summary>
+    /// <param name="offset">
+    /// The file offset: the end of the previous portion to continue, its start to repeat it, or any chunk boundary.
+    /// </param>
     /// <param name="length">The maximum length.</param>
     /// <param name="effects">Receives the disk request.</param>
     /// <returns>False if the file ends before the offset. Nothing is read then.</returns>

@@ -8,9 +8,9 @@ namespace Quorate.Kernel.Storage;
 internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets)
     : SnapshotOutput(bytesInFlightLimit, tickets, DiskFileKind.Snapshot), ISnapshotSink
 {
-    private uint _number;   // of the present chunk
+    private uint _number;   // the number of the chunk that is being filled
 
-    /// <summary>Begins a snapshot of the state after an entry, with the header of the content.</summary>
+    /// <summary>Starts a new snapshot file. Its first chunk holds the snapshot's log position and the given state machine header.</summary>
     public void Begin(in SnapshotPointer pointer, ReadOnlySpan<byte> header)
     {
         BeginFile(pointer);
@@ -35,7 +35,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
         return record[sizeof(int)..];
     }
 
-    /// <summary>Ends the content with its trailer.</summary>
+    /// <summary>Completes the snapshot by appending a final chunk with the given trailer.</summary>
     public void End(ReadOnlySpan<byte> trailer)
     {
         Invariant.Holds(Progress == SnapshotProgress.Writing);
