@@ -51,11 +51,11 @@ public class DbContextTests
     [Theory]
     [InlineData(IsolationLevel.Unspecified, "1 1"), InlineData(IsolationLevel.ReadCommitted, "1 1")]
     [InlineData(IsolationLevel.Serializable, "1 2"), InlineData(IsolationLevel.Snapshot, "1 2")]
-    public void A_check_and_an_insert_race_unless_the_isolation_is_stronger(IsolationLevel level, string seats) =>
+    public void Read_then_insert_races_except_under_serializable_or_snapshot_isolation(IsolationLevel level, string seats) =>
         Run(world => Start<Hall>(world, OnPostgreSql<Hall>, hall => SellSlowly(hall, level)), "SELECT Number FROM Seats", seats);
 
     [Theory, InlineData(true), InlineData(false)]
-    public void UseDbContext_keeps_the_FencingInterceptor_which_prevents_the_race(bool isPostgreSql)
+    public void UseDbContext_keeps_the_FencingInterceptor_so_fenced_transactions_do_not_race(bool isPostgreSql)
     {
         var fence = isPostgreSql ? SqlFence.PostgreSql.WithIdleTimeout(Seconds(3)) : SqlFence.SqlServer;
         Run(world => Start<Hall>(world, Add, Sell), "SELECT Number FROM Seats", "1 2");
@@ -73,7 +73,7 @@ public class DbContextTests
     }
 
     [Theory, MemberData(nameof(RetryingNames))]
-    public void Retries_and_timeouts_are_kept_and_migrations_count_as_applied(string name) => Run(
+    public void UseDbContext_keeps_retry_and_timeout_options_and_treats_migrations_as_applied(string name) => Run(
         world => Start<Hall>(world, Retrying[name], static async hall =>
         {
             await hall.Database.MigrateAsync();
@@ -122,7 +122,7 @@ public class DbContextTests
     }
 
     [Fact]
-    public void An_application_without_EF_Core_can_scan_the_types_of_the_kit() =>
+    public void The_chaos_assemblys_types_can_be_loaded_without_EF_Core() =>
         Assert.NotEmpty(new WithoutEntityFramework().LoadFromAssemblyPath(typeof(ChaosApplication).Assembly.Location).GetTypes());
 
     private static void OnPostgreSql<T>(IServiceCollection services) where T : DbContext =>

@@ -50,7 +50,7 @@ public class ErrorTests
     public static TheoryData<string> DirectCallNames => [.. DirectCalls.Keys];
 
     [Theory, MemberData(nameof(SetupNames))]
-    public void An_endpoint_that_throws_without_a_fault_fails_the_run_however_the_host_logs(string setup)
+    public void An_endpoint_exception_before_any_injected_fault_fails_the_run_with_every_logging_setup(string setup)
     {
         var found = Assert.Throws<ChaosException>(() => RunPair("", world =>
         {
@@ -65,7 +65,7 @@ public class ErrorTests
     }
 
     [Theory, MemberData(nameof(DirectCallNames))]
-    public void An_error_logged_outside_the_hosts_logging_fails_the_run(string call)
+    public void An_error_logged_directly_through_a_logging_library_fails_the_run(string call)
     {
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => Task.Run(() => DirectCalls[call](new FormatException()))));
         Assert.Matches("(?s)app warned: Mail 7 is stuck.*app failed: System.FormatException", found.Story);
@@ -106,7 +106,7 @@ public class ErrorTests
     }
 
     [Fact]
-    public void A_failed_statement_that_nobody_awaits_fails_the_run()
+    public void A_failed_SQL_statement_that_nobody_awaits_fails_the_run()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Replay(seed: 1, async world =>
         {
@@ -123,7 +123,7 @@ public class ErrorTests
     }
 
     [Fact]
-    public void A_host_whose_log_cannot_be_seen_fails_the_run()
+    public void A_host_whose_logs_the_simulator_cannot_capture_fails_the_run()
     {
         var found = Assert.Throws<ChaosException>(
             () => RunAlone(() => Serve(builder => builder.Host.UseServiceProviderFactory(new SilentContainer()), () => "")));
@@ -136,7 +136,7 @@ public class ErrorTests
     [InlineData("at 5s pause c2 for 1s", typeof(InvalidOperationException), false)]
     [InlineData("at 5s pause c2 for 1s", typeof(KeyNotFoundException), true)]
     [InlineData("", typeof(FormatException), false)]
-    public void A_logged_exception_is_excused_by_an_earlier_fault_or_by_the_test(string fault, Type type, bool fails)
+    public void A_logged_exception_fails_the_run_unless_expected_or_explained_by_a_fault(string fault, Type type, bool fails)
     {
         var found = Record.Exception(() => RunPair(fault, world =>
         {
@@ -160,7 +160,7 @@ public class ErrorTests
     [InlineData(75, typeof(FormatException), null)]
     [InlineData(100, typeof(InvalidOperationException), null)]
     [InlineData(160, typeof(InvalidOperationException), null)]
-    public void After_a_minute_of_calm_only_failed_calls_and_expected_errors_are_excused(int second, Type type, string? verdict) =>
+    public void A_minute_after_faults_end_only_failed_calls_and_expected_errors_are_tolerated(int second, Type type, string? verdict) =>
         Assert.Equal(verdict, VerdictOf(() => Chaos.Replay("members 1\nclient 1 program=a\nat 5s pause c1 for 1s", async world =>
         {
             world.Computer("a").RunApplication(async _ =>
@@ -180,7 +180,7 @@ public class ErrorTests
     [InlineData("http://a", false)]
     [InlineData("http://a:81", true)]
     [InlineData("http://nobody", true)]
-    public void A_failed_call_is_excused_only_if_its_target_is_still_starting(string address, bool fails)
+    public void Without_faults_a_failed_HTTP_call_fails_the_run_unless_its_target_is_still_starting(string address, bool fails)
     {
         var found = Record.Exception(() => Chaos.Replay(seed: 1, async world =>
         {
@@ -218,7 +218,7 @@ public class ErrorTests
     }
 
     [Fact]
-    public void A_task_may_be_awaited_late_or_be_left_behind_by_a_timeout() => RunPair("at 5s pause c2 for 1s", world =>
+    public void A_faulted_task_awaited_late_or_abandoned_on_timeout_does_not_fail_the_run() => RunPair("at 5s pause c2 for 1s", world =>
     {
         world.Computer("b");
         world.Computer("a").RunApplication(async _ =>
@@ -273,7 +273,7 @@ public class ErrorTests
     }
 
     [Fact]
-    public void A_search_and_its_shrinking_print_their_progress()
+    public void Chaos_Check_prints_progress_while_running_seeds_and_shrinking_a_failure()
     {
         var original = Console.Error;
         using var printed = new StringWriter(CultureInfo.InvariantCulture);

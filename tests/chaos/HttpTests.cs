@@ -50,7 +50,7 @@ public class HttpTests
     }
 
     [Fact]
-    public void A_closed_port_refuses_and_an_unknown_host_is_reported()
+    public void An_HTTP_call_to_a_closed_port_throws_and_one_to_an_unknown_host_fails_the_run()
     {
         RunAlone(() => Assert.ThrowsAsync<HttpRequestException>(() => Shared.GetAsync("http://app:81")));
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => Shared.GetAsync("http://bank.example")));
@@ -58,7 +58,7 @@ public class HttpTests
     }
 
     [Fact]
-    public void An_application_with_controllers_and_authentication_serves_long_bodies_and_stops() => RunAlone(async () =>
+    public void A_web_app_with_controllers_and_authentication_echoes_a_large_body_and_shuts_down() => RunAlone(async () =>
     {
         var builder = WebApplication.CreateBuilder();
         builder.Services.AddMemoryCache().AddAuthentication().AddCookie();

@@ -49,7 +49,7 @@ public class JobChaosTests
     [InlineData("c1", 30)]
     [InlineData("1", 5)]
     [InlineData("1", 30)]
-    public void A_clock_that_is_far_ahead_neither_runs_future_periods_nor_blocks_later_ones(string computer, int second) =>
+    public void A_clock_jump_far_ahead_neither_starts_job_runs_early_nor_blocks_later_runs(string computer, int second) =>
         RunOnTime($"at {second}s jump {computer} by 2000000s\nat 100s jump {computer} by -2000000s", delayMax: Seconds(5));
 
     [Fact]
@@ -62,7 +62,7 @@ public class JobChaosTests
     [Theory]
     [InlineData("at 20s jump 1 by -500s")]
     [InlineData("at 20s jump 1 by 500s\nat 20s jump c1 by 500s\nat 40s jump 1 by -500s\nat 40s jump c1 by -500s")]
-    public void After_a_storm_all_clocks_agree_and_the_job_goes_on(string jumps) => Chaos.Replay($"{Computers}\n{jumps}", async world =>
+    public void After_faults_end_clocks_agree_and_the_job_still_runs(string jumps) => Chaos.Replay($"{Computers}\n{jumps}", async world =>
     {
         var ensemble = world.Ensemble(members: 1);
         var ledger = Start<QuickJob>(world, ensemble);
@@ -77,7 +77,7 @@ public class JobChaosTests
     });
 
     [Fact]
-    public void A_run_that_always_crashes_its_process_backs_off_and_yields_to_the_next_run() => Chaos.Check(seeds: 1, async world =>
+    public void A_job_run_that_keeps_crashing_backs_off_and_does_not_block_the_next_run() => Chaos.Check(seeds: 1, async world =>
     {
         var ensemble = world.Ensemble(members: 1);
         List<DateTimeOffset> attempts = [];
@@ -94,7 +94,7 @@ public class JobChaosTests
     });
 
     [Fact]
-    public void No_run_begins_before_the_host_has_started() => Chaos.Check(seeds: 1, async world =>
+    public void A_scheduled_job_does_not_run_before_the_application_host_has_started() => Chaos.Check(seeds: 1, async world =>
     {
         var ensemble = world.Ensemble(members: 1);
         HashSet<bool> hadStarted = [];

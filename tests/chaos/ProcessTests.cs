@@ -37,7 +37,7 @@ public class ProcessTests
     [Theory]
     [InlineData("at 10s pause c1 for 20s", 30)]
     [InlineData("at 10s crash c1 for 5s keep", 35)]
-    public void A_resources_reply_is_not_delivered_to_a_paused_or_crashed_process(string fault, int second)
+    public void A_reply_from_a_simulated_resource_is_not_delivered_to_a_paused_or_crashed_process(string fault, int second)
     {
         ChaosResource answers = null!;
         RunPair(fault, world =>
@@ -107,7 +107,7 @@ public class ProcessTests
         Assert.Equal("CrashLoop", Assert.Throws<ChaosException>(() => RunAlone(() => throw new TimeoutException())).Verdict);
 
     [Fact]
-    public void An_invariant_is_checked_without_any_transaction()
+    public void RequireAlways_catches_a_temporary_violation_even_when_no_transaction_runs()
     {
         var found = Assert.Throws<ChaosException>(() => RunPair("", world =>
         {
@@ -126,7 +126,7 @@ public class ProcessTests
     }
 
     [Fact]
-    public void Required_configuration_follows_changes_and_loads_after_an_outage()
+    public void The_configuration_provider_picks_up_changes_and_waits_out_a_cluster_outage_at_startup()
     {
         var seen = new List<string?>();
         RunPair("at 5s kill 1 for 40s\nat 6s crash c1 for 1s keep", world =>

@@ -74,7 +74,7 @@ public class RuntimeTests
     }
 
     [Fact]
-    public void A_long_running_task_that_blocks_is_reported()
+    public void A_LongRunning_task_that_blocks_its_thread_fails_the_run()
     {
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => HostOf(async stopping =>
         {
@@ -85,7 +85,7 @@ public class RuntimeTests
     }
 
     [Fact]
-    public void The_test_itself_may_leave_work_to_the_thread_pool() => Chaos.Replay(seed: 1, async world =>
+    public void Test_code_outside_a_simulated_application_can_use_the_real_thread_pool() => Chaos.Replay(seed: 1, async world =>
     {
         Task.Run(() => { }).Wait();
         world.Computer("app").RunApplication(_ => Task.CompletedTask);
@@ -96,7 +96,7 @@ public class RuntimeTests
     });
 
     [Fact]
-    public void A_wait_for_a_handle_is_allowed_if_it_does_not_block() => RunAlone(() =>
+    public void Waiting_on_a_WaitHandle_is_allowed_in_a_simulation_if_it_does_not_block() => RunAlone(() =>
     {
         using ManualResetEvent unset = new(false), set = new(true);
         Assert.False(unset.WaitOne(0));
@@ -108,7 +108,7 @@ public class RuntimeTests
     });
 
     [Fact]
-    public void Random_numbers_and_clocks_follow_from_the_seed_and_the_computer()
+    public void Random_numbers_and_clocks_are_reproducible_and_differ_by_seed_and_machine()
     {
         var drawn = new List<object>();
         Chaos.Check(seeds: 2, async world =>
@@ -123,7 +123,7 @@ public class RuntimeTests
     }
 
     [Fact]
-    public void State_that_outlives_a_run_is_reported()
+    public void State_shared_between_runs_is_reported_as_nondeterminism()
     {
         var runs = 0;
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => Task.Delay(Seconds(++runs))));
@@ -140,7 +140,7 @@ public class RuntimeTests
     }
 
     [Fact]
-    public async Task Other_threads_keep_the_real_runtime_while_an_application_runs()
+    public async Task Threads_outside_the_simulation_keep_the_real_clock_network_and_thread_pool()
     {
         var stage = 0;
         var simulation = Task.Run(() => RunAlone(() =>

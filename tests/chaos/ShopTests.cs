@@ -13,7 +13,7 @@ public class ShopTests
         """;
 
     [Fact]
-    public void The_shop_passes_with_repeatable_histories_and_leaves_nothing_behind()
+    public void The_Shop_sample_passes_deterministically_and_its_databases_are_garbage_collected()
     {
         var histories = new List<string>();
         var databases = new List<WeakReference>();
@@ -84,7 +84,7 @@ public class ShopTests
     /// takes minutes.
     /// </summary>
     [Theory(Explicit = true), MemberData(nameof(Bugs))]
-    public void Seeds_find_a_planted_bug(Bug bug)
+    public void A_random_seed_search_detects_each_bug_planted_in_the_Shop_sample(Bug bug)
     {
         Planted.Active.Value = bug;
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 500, ShopWorld.RunAsync, $"{bug}"));

@@ -5,7 +5,7 @@ namespace Quorate.Tests.Hosting;
 public class ShutdownTests
 {
     [Fact]
-    public void A_leader_that_is_shut_down_finishes_under_its_lease_hands_over_and_starts_again()
+    public void A_gracefully_restarted_leader_keeps_its_lease_until_it_finishes_and_can_lead_again_later()
     {
         ChaosResource ledger = null!;
         RunPair("at 10s restart c1\nat 20s restart c2", world =>
@@ -26,7 +26,7 @@ public class ShutdownTests
     }
 
     [Fact]
-    public void A_blocking_Main_runs_to_its_end()
+    public void A_graceful_restart_lets_a_blocking_Main_run_to_completion()
     {
         var steps = new List<string>();
         RunPair("at 10s restart c1", world =>
@@ -49,7 +49,7 @@ public class ShutdownTests
     [Theory]
     [InlineData("at 10s restart c1")]
     [InlineData("at 10s restart c1\nat 11s pause c1 for 1s")]
-    public void A_leader_that_ignores_its_token_fails_the_run(string faults)
+    public void A_leader_that_ignores_its_cancellation_token_at_shutdown_fails_the_run(string faults)
     {
         var found = Assert.Throws<ChaosException>(() => RunPair(faults, static world => RunLeaders(world, NeverStop)));
         Assert.Equal("SlowShutdown", found.Verdict);
@@ -70,7 +70,7 @@ public class ShutdownTests
     }
 
     [Fact]
-    public void Seeds_with_all_faults_find_a_leader_that_never_stops() =>
+    public void A_random_seed_search_detects_a_leader_service_that_ignores_shutdown() =>
         Assert.Equal("SlowShutdown", VerdictOf(static () => Chaos.Check(seeds: 20, static async world =>
         {
             world.Ensemble(members: 1);

@@ -80,7 +80,7 @@ public class SqlTests
     }
 
     [Fact]
-    public void EF_Core_transactions_keep_the_invariant_under_all_faults_and_are_deterministic()
+    public void EF_Core_transactions_prevent_duplicate_sales_under_faults_and_replay_deterministically()
     {
         var histories = new List<string>();
         foreach (var seed in (int[])[1, 2, 1])
@@ -115,7 +115,7 @@ public class SqlTests
     private sealed class UnusedContext(DbContextOptions options) : DbContext(options);
 
     [Fact]
-    public void A_storm_loses_statements_and_answers_and_delivers_some_after_their_sender_has_given_up()
+    public void Injected_faults_drop_SQL_statements_drop_their_replies_or_execute_them_after_the_caller_gave_up()
     {
         var outcomes = new SortedSet<string>();
         RunStorm((world, database) =>
@@ -146,7 +146,7 @@ public class SqlTests
     [InlineData($"-- update\nWITH \"Delete\" AS (SELECT replace('into', ';', '')) {Next}; {Next};", false)]
     [InlineData($"{Next}; DELETE FROM Seats", true)]
     [InlineData("WITH one AS (SELECT 1) UPDATE Seats SET Number = 7", true)]
-    public void Under_read_committed_only_a_write_takes_the_lock(string first, bool locks) => RunCalm(async database =>
+    public void Under_read_committed_only_writes_take_the_database_write_lock(string first, bool locks) => RunCalm(async database =>
     {
         await using SqliteConnection one = Open(database), other = Open(database);
         await using var transaction = one.BeginTransaction(IsolationLevel.ReadCommitted);
@@ -158,7 +158,7 @@ public class SqlTests
     }, "1");
 
     [Fact]
-    public void Under_read_committed_a_reader_commits_while_a_writer_is_open() => RunCalm(async database =>
+    public void Under_read_committed_a_read_transaction_can_commit_while_a_write_transaction_is_open() => RunCalm(async database =>
     {
         await using SqliteConnection writer = Open(database), reader = Open(database);
         await using var writing = writer.BeginTransaction();
@@ -170,7 +170,7 @@ public class SqlTests
     }, "1");
 
     [Fact]
-    public void Under_read_committed_a_lost_read_ends_the_transaction()
+    public void Under_read_committed_losing_the_connection_during_a_read_aborts_the_transaction()
     {
         var losses = 0;
         RunStorm((world, database) =>
@@ -220,7 +220,7 @@ public class SqlTests
     [Theory]
     [InlineData(false, "2")]
     [InlineData(true, "1 2")]
-    public void The_end_of_a_process_rolls_its_transaction_back_unless_the_commit_is_sent(bool commits, string expected)
+    public void Process_exit_rolls_back_an_open_transaction_unless_the_commit_was_already_sent(bool commits, string expected)
     {
         RunCalm(async (database, name) =>
         {
@@ -266,7 +266,7 @@ public class SqlTests
         });
 
     [Fact]
-    public void A_writer_waits_for_the_lock_until_its_timeout_while_readers_go_on() => RunCalm(async database =>
+    public void A_writer_waits_for_the_database_lock_until_its_timeout_but_readers_are_not_blocked() => RunCalm(async database =>
     {
         await using SqliteConnection first = Open(database), second = Open(database);
         await first.ExecuteAsync("BEGIN IMMEDIATE");
@@ -308,7 +308,7 @@ public class SqlTests
     }, "1 4 5 6");
 
     [Fact]
-    public void Answers_have_the_values_and_types_of_real_SQLite() => RunCalm(async database =>
+    public void Simulated_query_results_have_the_same_values_and_types_as_in_real_SQLite() => RunCalm(async database =>
     {
         await using var connection = new SqliteConnection($"{database.ConnectionString};Foreign Keys=True");
         await connection.OpenAsync();
@@ -330,7 +330,7 @@ public class SqlTests
     }, "8");
 
     [Fact]
-    public void The_fence_refuses_a_stale_token_and_only_commits_count_as_progress()
+    public void SqlFence_rejects_a_stale_token_and_KeepsAdvancing_ignores_uncommitted_transactions()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Replay("members 1\nclient 1 program=a", async world =>
         {
@@ -374,7 +374,7 @@ public class SqlTests
     }
 
     [Fact]
-    public void Code_without_a_host_may_not_use_synchronous_SQL_or_a_connection_opened_by_the_test()
+    public void An_app_without_an_IHost_fails_the_run_if_it_uses_synchronous_SQL_or_a_connection_opened_by_the_test()
     {
         Assert.Equal("Escape", Assert.Throws<ChaosException>(() => RunCalm(async database =>
         {
@@ -387,7 +387,7 @@ public class SqlTests
     }
 
     [Theory, MemberData(nameof(StartNames))]
-    public void Instances_that_start_together_create_the_schema(string start) => Chaos.Replay(seed: 1, async world =>
+    public void Two_app_instances_can_create_the_schema_concurrently(string start) => Chaos.Replay(seed: 1, async world =>
     {
         world.Ensemble(members: 1);
         var database = world.SqlDatabase("hall");
@@ -413,7 +413,7 @@ public class SqlTests
     });
 
     [Fact]
-    public void An_invariant_with_a_wrong_table_fails_the_run()
+    public void An_invariant_that_queries_a_nonexistent_table_fails_the_run()
     {
         var found = Assert.Throws<ChaosException>(() => RunStorm((world, database) =>
         {
@@ -426,7 +426,7 @@ public class SqlTests
 
     /// <summary>Leftover connections must be closed, because Windows cannot delete the database file while one is open.</summary>
     [Fact]
-    public void The_end_of_a_world_closes_the_connections_that_applications_left_open()
+    public void SQL_connections_that_applications_leave_open_are_closed_when_the_simulation_ends()
     {
         List<SqliteConnection> opened = [];
         RunCalm(

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Hosting;
 public class VersionTests
 {
     [Fact]
-    public void Applications_run_on_NET_10_and_fail_with_a_clear_message_on_newer_runtimes()
+    public void Simulated_applications_run_on_NET_10_and_fail_with_a_clear_message_on_newer_runtimes()
     {
         var failure = Record.Exception(static () => RunAlone(static () => Task.CompletedTask));
         if (Environment.Version.Major == 10)

@@ -9,17 +9,17 @@ namespace Quorate.Tests.Coyote;
 public class CompletionPumpScenarios
 {
     [Fact]
-    public void Every_caller_is_completed() => Exploration.Holds(SubmitAndComplete);
+    public void The_completion_pump_completes_all_concurrent_requests() => Exploration.Holds(SubmitAndComplete);
 
     [Fact]
-    public void A_pump_that_goes_idle_after_its_last_check_misses_a_completion() =>
+    public void Coyote_detects_a_completion_pump_that_misses_a_request_while_going_idle() =>
         Exploration.Finds(Quorate.Hosts.Tcp.Race.PumpEndsAfterLooking, SubmitAndComplete, "Deadlock");
 
     [Fact]
-    public void A_callback_may_block_until_others_have_run() => Exploration.Holds(BlockInCompletion);
+    public void A_blocking_completion_callback_does_not_stall_other_completions() => Exploration.Holds(BlockInCompletion);
 
     [Fact]
-    public void A_pump_that_starts_the_next_run_too_late_lets_one_callback_block_the_others() =>
+    public void Coyote_detects_a_completion_pump_that_lets_one_blocking_callback_stall_the_others() =>
         Exploration.Finds(Quorate.Hosts.Tcp.Race.CompleteWithoutNextRun, BlockInCompletion, "Deadlock");
 
     private static async Task SubmitAndComplete()

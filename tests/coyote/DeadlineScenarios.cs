@@ -10,24 +10,24 @@ namespace Quorate.Tests.Coyote;
 public class DeadlineScenarios
 {
     [Fact]
-    public void An_earlier_deadline_wakes_the_thread() => Exploration.Holds(SetEarlierDeadline);
+    public void Setting_an_earlier_deadline_wakes_the_deadline_thread() => Exploration.Holds(SetEarlierDeadline);
 
     [Fact]
-    public void A_thread_that_is_not_woken_misses_a_deadline() =>
+    public void Coyote_detects_a_deadline_thread_that_is_not_woken_for_an_earlier_deadline() =>
         Exploration.Finds(Race.DeadlineWakesNobody, SetEarlierDeadline, "Deadlock");
 
     [Fact]
     public void A_timer_set_while_the_deadline_thread_exits_still_fires() => Exploration.Holds(SetUnderLockOfClient);
 
     [Fact]
-    public void A_deadline_thread_that_records_its_exit_outside_the_lock_misses_a_timer() =>
+    public void Coyote_detects_a_deadline_thread_that_misses_a_timer_set_while_it_exits() =>
         Exploration.Finds(Race.DeadlinesEndAfterLooking, SetUnderLockOfClient, "Deadlock");
 
     [Fact]
     public void A_callback_that_blocks_does_not_hold_up_the_others() => Exploration.Holds(BlockInCallback);
 
     [Fact]
-    public void Without_a_second_thread_one_callback_blocks_the_others() =>
+    public void Coyote_detects_a_deadlock_if_no_second_thread_takes_over_from_a_blocked_callback() =>
         Exploration.Finds(Race.CallbackWithoutNextThread, BlockInCallback, "Deadlock");
 
     private static async Task SetEarlierDeadline()
