@@ -3,7 +3,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>Writes a state into a new data directory: first a snapshot and, once that is durable, the superblock.</summary>
+/// <summary>
+/// Writes a state machine's contents into a new data directory: first a snapshot and, once that is durable, the superblock.
+/// </summary>
 /// <remarks>
 /// The order matters because servers reject a directory without a superblock. So a power failure leaves either the complete state or a
 /// directory that no server will use. The snapshot's chain value, which stands in for the earlier log, is derived from the digest, so
@@ -17,8 +19,8 @@ internal sealed class BootstrapImage
     private readonly ulong _chain;
     private bool _hasBegunSuperblock;
 
-    /// <summary>Prepares to write a state. Nothing is written before <see cref="Begin"/>.</summary>
-    /// <param name="machine">The state; it is not changed.</param>
+    /// <summary>Prepares to write the data directory. Nothing is written before <see cref="Begin"/>.</summary>
+    /// <param name="machine">The state machine to write; it is not modified.</param>
     /// <param name="state">The content of the superblock, without the snapshot.</param>
     /// <param name="chain">The chain value at the snapshot's position; null to derive it from the digest.</param>
     public BootstrapImage(Machine machine, SuperblockState state, ulong? chain = null)
@@ -37,7 +39,7 @@ internal sealed class BootstrapImage
 
     public void Begin(Effects effects) => _snapshot.Begin(number: 1, _chain, effects);
 
-    /// <summary>Handles a completed disk request, and continues.</summary>
+    /// <summary>Handles a completed disk request, and starts writing the superblock once the snapshot is durable.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
         if (DiskTickets.OwnerOf(ticket) == DiskFileKind.Superblock)

@@ -2,11 +2,11 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>The comparison of the imported tree with the digests in ZooKeeper's snapshot and log.</summary>
+/// <summary>Verifies the imported tree against the digests in ZooKeeper's snapshot and transaction log.</summary>
 /// <remarks>
-/// The snapshot's digest is that of the time when the snapshot was completed. Until replay has reached that time, the tree may be in a
-/// state that never existed, so nothing is compared. The next transaction may have been partly in the tree when the digest was computed. So
-/// a snapshot digest that differs is not an error yet; the digest of the next transaction decides.
+/// ZooKeeper's snapshots are fuzzy, and their digest describes the tree when the snapshot was completed. Until replay reaches that zxid,
+/// the tree may be in a state that never existed, so nothing is compared. The digest may also include part of the following transaction. So
+/// a mismatch with the snapshot's digest is an error only if the next logged digest is missing or differs too.
 /// </remarks>
 internal sealed class DigestCheck(bool ignore)
 {
@@ -14,11 +14,11 @@ internal sealed class DigestCheck(bool ignore)
     private string _snapshot = "";
     private ImportError? _possibleError;
 
-    /// <summary>Begins with the tree of a snapshot, before any transaction.</summary>
+    /// <summary>Starts verification after the snapshot is loaded, and before any transaction is replayed.</summary>
     public void Begin(ZooKeeperSnapshot snapshot, Zxid zxid, ulong digest)
     {
-        // A server that has applied nothing since its start writes zxid 0 and no digest. A digest older than the snapshot is that of
-        // another tree.
+        // Skip unusable digests. ZooKeeper writes zxid 0 and no digest if it has applied nothing since it started. A digest whose zxid is
+        // older than the snapshot describes a different tree.
         if (snapshot.Digest is not { Version: TxnDigest.KnownVersion } found || found.Zxid == Zxid.Zero || found.Zxid < zxid)
             return;
         _awaited = found;
@@ -27,7 +27,7 @@ internal sealed class DigestCheck(bool ignore)
             CompareWithSnapshot(found, digest);
     }
 
-    /// <summary>Compares the digests after a transaction.</summary>
+    /// <summary>Compares the tree's digest with ZooKeeper's after a transaction is replayed. Returns the error, if any.</summary>
     /// <param name="record">The transaction's record.</param>
     /// <param name="digest">The digest in the log after the record, if there is one.</param>
     /// <param name="actual">The current digest of the tree.</param>
@@ -48,7 +48,7 @@ internal sealed class DigestCheck(bool ignore)
         return null;
     }
 
-    /// <summary>Ends the replay. Returns the error if a snapshot digest differed and no later digest was right.</summary>
+    /// <summary>Called after replay. Returns an error if the snapshot's digest did not match, and no later digest matched either.</summary>
     public ImportError? Finish() => ignore ? null : _possibleError;
 
     private const string Remedy =

@@ -3,21 +3,21 @@ namespace Quorate.Kernel.Importing;
 /// <summary>The decompressed content of a file, which may be larger than memory. Readers mostly move forward.</summary>
 internal abstract class FileBytes : IDisposable
 {
-    /// <summary>The chunk size for scanning bytes that are not kept.</summary>
+    /// <summary>The chunk size for scanning a file without holding it in memory.</summary>
     public const int PortionBytes = 16 << 10;
 
     public static implicit operator FileBytes(byte[] bytes) => Of(bytes);
 
-    /// <summary>Returns a file that is in memory.</summary>
+    /// <summary>Wraps the given bytes as an in-memory file.</summary>
     public static FileBytes Of(ReadOnlyMemory<byte> bytes) => new InMemory(bytes);
 
-    /// <summary>Returns a part of the file, which is valid until the next call. It is shorter only at the end of the file.</summary>
+    /// <summary>Reads <paramref name="length"/> bytes, or fewer at the end of the file. The result is valid until the next call.</summary>
     public abstract ReadOnlyMemory<byte> Read(long offset, int length);
 
     /// <inheritdoc/>
     public abstract void Dispose();
 
-    /// <summary>Returns the offset of the first nonzero byte at or after an offset; null if there is none.</summary>
+    /// <summary>Returns the position of the first nonzero byte at or after <paramref name="offset"/>; null if there is none.</summary>
     public long? FindNonZero(long offset)
     {
         while (Read(offset, PortionBytes).Span is { IsEmpty: false } portion)
@@ -30,7 +30,7 @@ internal abstract class FileBytes : IDisposable
         return null;
     }
 
-    /// <summary>Adds a part of the file to a checksum, in portions. Returns false if the file ends inside that part.</summary>
+    /// <summary>Adds the given byte range to the checksum, chunk by chunk. Returns false if the file ends before the range does.</summary>
     public bool TryAppendTo(ref Adler32 checksum, long offset, int length)
     {
         while (length > 0 && Read(offset, Math.Min(length, PortionBytes)).Span is { IsEmpty: false } portion)

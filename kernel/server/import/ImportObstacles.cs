@@ -9,16 +9,16 @@ internal static class ImportObstacles
     /// <summary>The bytes of a setData besides path and data: xid, opcode, two lengths and the version.</summary>
     private const int SetDataOverhead = 5 * sizeof(int);
 
-    /// <summary>The explanation of unusable identities for the operator.</summary>
+    /// <summary>The message shown to the operator when imported ACLs contain identities that clients cannot authenticate as.</summary>
     public const string OnIdentities = "The ACLs contain identities that need a setting or are not supported. Those with the sasl scheme "
         + "grant nothing until clients can authenticate with SASL (java.security.auth.login.config). Other schemes grant nothing "
         + "to any client: change the ACLs in ZooKeeper before the import, or afterwards as the superuser.";
 
-    /// <summary>Finds the identities in ACLs with which no client can authenticate, or only with SASL, in alphabetical order.</summary>
+    /// <summary>Lists, alphabetically, the ACL identities whose scheme is unsupported or works only if SASL is configured.</summary>
     public static IReadOnlyList<UnusableIdentity> Identities(Tree tree)
     {
         var found = new SortedDictionary<string, UnusableIdentity>(StringComparer.Ordinal);
-        var ofAcl = new List<string>?[tree.Acls.HighWater];   // most znodes share a few lists
+        var ofAcl = new List<string>?[tree.Acls.HighWater];   // cached per ACL, because most znodes share a few ACLs
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
             foreach (var identity in ofAcl[tree.AclOf(slot)] ??= Identities(tree.Acls[tree.AclOf(slot)]))
                 found[identity] = found.TryGetValue(identity, out var known)
@@ -31,9 +31,9 @@ internal static class ImportObstacles
     public static List<string> Sizes(Machine machine, Limits limits)
     {
         var tree = machine.Tree;
-        var largest = Tree.Root;   // the znode that takes the longest request to write
+        var largest = Tree.Root;   // the znode that needs the largest setData request
         var widest = Tree.Root;    // the znode with the longest list of children
-        int request = 0, levels = 0, ephemerals = 0, entries = 0, aclBytes = 0;   // the maximum of each
+        int request = 0, levels = 0, ephemerals = 0, entries = 0, aclBytes = 0;   // the largest values seen so far
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
         {
             var bytes = SetDataOverhead + tree.PathOf(slot).Length + tree.DataOf(slot, out _).Length;

@@ -11,11 +11,12 @@ internal sealed record ImportOptions
 
     public bool IgnoreDigests { get; init; }
 
-    /// <summary>The limits of the server that gets the data.</summary>
+    /// <summary>The limits of the Quorate server that will run on the imported data.</summary>
     internal Limits Limits { get; init; } = new();
 
     /// <summary>
-    /// How many of the newest transactions to leave for <see cref="ZooKeeperTail"/> to read, if possible; null if ZooKeeper has stopped.
+    /// When importing from a running ZooKeeper, how many of its newest transactions to leave unapplied, if possible, for
+    /// <see cref="ZooKeeperTail"/> to read later. Null if ZooKeeper has stopped.
     /// </summary>
     internal int? LeftToTail { get; init; }
 }

@@ -2,7 +2,9 @@ namespace Quorate.Kernel.Importing;
 
 /// <summary>A reader like <see cref="JuteReader"/> for a whole file. It keeps the checksum of all bytes that it has consumed.</summary>
 /// <param name="bytes">The file.</param>
-/// <param name="skipsBuffers">Whether buffers are returned empty, so that a corrupt length takes no memory.</param>
+/// <param name="skipsBuffers">
+/// Whether to checksum buffers but return them empty, so that a corrupt length field cannot cause a huge allocation.
+/// </param>
 internal sealed class JuteFileReader(FileBytes bytes, bool skipsBuffers)
 {
     private Adler32 _adler = new();
@@ -11,7 +13,7 @@ internal sealed class JuteFileReader(FileBytes bytes, bool skipsBuffers)
     /// <summary>The number of bytes read.</summary>
     public long Position { get; private set; }
 
-    /// <summary>The Adler-32 checksum of these bytes.</summary>
+    /// <summary>The Adler-32 checksum of all bytes read so far.</summary>
     public uint Checksum => _adler.Value;
 
     /// <summary>Whether the file has ended inside a value.</summary>
@@ -27,7 +29,7 @@ internal sealed class JuteFileReader(FileBytes bytes, bool skipsBuffers)
     /// <summary>Returns the next bytes without consuming them; fewer at the end of the file.</summary>
     public ReadOnlySpan<byte> Peek(int length) => bytes.Read(Position, length).Span;
 
-    /// <summary>Reads bytes, which are valid until the next call.</summary>
+    /// <summary>Consumes the next <paramref name="length"/> bytes. The returned span is valid until the next read.</summary>
     public ReadOnlySpan<byte> Take(int length)
     {
         if (Failed)

@@ -3,9 +3,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>A snapshot of a state that does not change, written by a tool and not by a running server.</summary>
+/// <summary>Writes a snapshot of an idle state machine. It is used by offline tools rather than by a running server.</summary>
 /// <remarks>Nothing is written before <see cref="Begin"/>.</remarks>
-/// <param name="machine">The state; it must not change.</param>
+/// <param name="machine">The state machine; it must not change while the snapshot is written.</param>
 /// <param name="tickets">The source of tickets for disk requests.</param>
 internal sealed class OfflineSnapshot(Machine machine, DiskTickets tickets)
 {
@@ -16,7 +16,7 @@ internal sealed class OfflineSnapshot(Machine machine, DiskTickets tickets)
 
     public Digest Digest { get; } = machine.Digest;
 
-    /// <summary>The number and position of the snapshot, after <see cref="Begin"/>.</summary>
+    /// <summary>The snapshot's file number and log position. Valid after <see cref="Begin"/>.</summary>
     public SnapshotPointer Pointer => _writer.Pointer;
 
     /// <summary>The size of the file in bytes, when finished.</summary>
@@ -28,9 +28,9 @@ internal sealed class OfflineSnapshot(Machine machine, DiskTickets tickets)
     /// <summary>The error that prevents writing, or null.</summary>
     public string? Failure => _writer.Failure;
 
-    /// <summary>Begins writing.</summary>
+    /// <summary>Starts writing the snapshot.</summary>
     /// <param name="number">The snapshot's number.</param>
-    /// <param name="chain">The chain value of its position.</param>
+    /// <param name="chain">The log's cumulative checksum (chain value) at the last applied entry.</param>
     /// <param name="effects">Receives the disk requests.</param>
     public void Begin(ulong number, ulong chain, Effects effects)
     {
@@ -41,7 +41,7 @@ internal sealed class OfflineSnapshot(Machine machine, DiskTickets tickets)
         Continue(effects);
     }
 
-    /// <summary>Handles a completed disk request, and continues.</summary>
+    /// <summary>Handles a completed disk request, and writes the next part of the snapshot.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
         Invariant.Holds(_writer.Completed(ticket, outcome, effects));

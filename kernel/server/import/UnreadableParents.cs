@@ -3,9 +3,10 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>The znodes that an identity may not read, although it has a permission on them or below them.</summary>
+/// <summary>Finds znodes that deny READ to an identity that has some permission on the znode or on one of its descendants.</summary>
 /// <remarks>
-/// ZooKeeper before 3.8.4 answers exists without READ. Clients such as Curator rely on that when they check each ancestor of a path.
+/// ZooKeeper before 3.8.4 allows <c>exists</c> without the READ permission, but Quorate does not. Clients such as Curator call
+/// <c>exists</c> on each ancestor of a path, so they would fail below these znodes after the import.
 /// </remarks>
 internal sealed class UnreadableParents(Tree tree)
 {
@@ -15,9 +16,9 @@ internal sealed class UnreadableParents(Tree tree)
     /// <summary>The identities to which an ACL grants any permission, and those to which it grants READ.</summary>
     private sealed record Grants(List<string> Users, HashSet<string> Readers);
 
-    private readonly Grants?[] _grants = new Grants?[tree.Acls.HighWater];   // most znodes share a few lists
+    private readonly Grants?[] _grants = new Grants?[tree.Acls.HighWater];   // cached per ACL, because most znodes share a few ACLs
 
-    /// <summary>Names these znodes for the operator; null if there are none.</summary>
+    /// <summary>Returns a warning that lists the znodes on which the operator should grant READ; null if there are none.</summary>
     public string? Describe()
     {
         var paths = FindPaths();
@@ -37,7 +38,8 @@ internal sealed class UnreadableParents(Tree tree)
         {
             var users = GrantsOf(slot).Users;
             var inheritsUsers = slot != Tree.Root && tree.AclOf(slot) == tree.AclOf(tree.ParentOf(slot));
-            var top = inheritsUsers ? slot : Tree.Root;   // the ancestors were checked for the parent's users
+            // If the znode has the same ACL as its parent, its ancestors were already checked for the same identities.
+            var top = inheritsUsers ? slot : Tree.Root;
             for (var above = slot; above != Tree.None; above = above == top ? Tree.None : tree.ParentOf(above))
                 if (!MayAllRead(users, above) && found.Add(above))
                     paths.Add(Encoding.UTF8.GetString(tree.PathOf(above)));
@@ -57,7 +59,7 @@ internal sealed class UnreadableParents(Tree tree)
     private static Grants Read(AclList acl)
     {
         if (acl.Count == 0)
-            return new([Anyone], [Anyone]);   // an empty list permits everything
+            return new([Anyone], [Anyone]);   // an empty ACL permits everything
         var grants = new Grants([], []);
         foreach (var entry in acl)
         {

@@ -8,8 +8,8 @@ internal static class ZooKeeperDigest
     private const int StatLength = 5 * sizeof(long) + 3 * sizeof(int) + sizeof(long);
 
     /// <summary>
-    /// Returns the contribution of a znode. Znodes below /zookeeper contribute nothing, because a server changes some of them without a
-    /// transaction.
+    /// Returns a znode's contribution to the tree digest. Znodes below /zookeeper are excluded, because ZooKeeper changes some of them
+    /// without a transaction.
     /// </summary>
     public static uint Of(Tree tree, int slot)
     {

@@ -6,7 +6,7 @@ internal sealed class ZooKeeperFolder
     private readonly List<ZooKeeperFile> _snapshots = [];
     private readonly List<ZooKeeperFile> _logs = [];
 
-    /// <summary>Parses the names. Files that are neither snapshots nor logs are ignored.</summary>
+    /// <summary>Sorts the given file names into snapshots and transaction logs, and ignores all other files.</summary>
     /// <param name="snapshotNames">The names in <c>dataDir/version-2</c>.</param>
     /// <param name="logNames">The names in <c>dataLogDir/version-2</c>; the same as those of the snapshots unless logs have a separate
     /// directory.</param>
@@ -30,8 +30,8 @@ internal sealed class ZooKeeperFolder
 
     /// <summary>Returns the logs to replay after <paramref name="zxid"/>, in order.</summary>
     /// <remarks>
-    /// A log has the zxid of its first transaction in its name. So the first log to replay is the last one whose zxid is at most the next
-    /// zxid.
+    /// A log file is named after the zxid of its first transaction. So replay starts with the last file that begins at or before
+    /// <paramref name="zxid"/> + 1.
     /// </remarks>
     public IReadOnlyList<ZooKeeperFile> LogsAfter(Zxid zxid)
     {

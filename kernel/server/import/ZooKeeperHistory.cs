@@ -49,7 +49,10 @@ internal sealed class ZooKeeperHistory
             Epoch = (uint)epoch;
     }
 
-    /// <summary>Whether the data is newer than another member's, as in ZooKeeper's elections: by epoch, then by last transaction.</summary>
+    /// <summary>
+    /// Whether this member has newer data than <paramref name="other"/>. Like ZooKeeper's leader election, it compares the epoch first and
+    /// then the last zxid.
+    /// </summary>
     public bool IsNewerThan(ZooKeeperHistory other) => Epoch != other.Epoch ? Epoch > other.Epoch : Last > other.Last;
 
     /// <summary>Finds the first zxid for which two members have different transactions; null if there is none.</summary>
@@ -71,14 +74,14 @@ internal sealed class ZooKeeperHistory
         return null;
     }
 
-    /// <summary>A position in the logs of a member, with one open file.</summary>
+    /// <summary>Iterates over a ZooKeeper member's transaction logs, keeping one file open at a time.</summary>
     private sealed class Cursor(ZooKeeperHistory history) : IDisposable
     {
         private readonly Queue<ZooKeeperFile> _files = new(history._logs);
         private FileBytes? _bytes;
         private ZooKeeperLog? _log;
 
-        /// <summary>Advances to the next transaction that is later than a zxid; returns null at the end of the logs.</summary>
+        /// <summary>Advances to the next transaction after <paramref name="zxid"/>; returns null at the end of the logs.</summary>
         public TxnHeader? NextAfter(Zxid zxid)
         {
             do

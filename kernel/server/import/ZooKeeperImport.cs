@@ -1,12 +1,12 @@
 namespace Quorate.Kernel.Importing;
 
 /// <summary>
-/// Imports a ZooKeeper <c>version-2</c> directory, file by file: <see cref="Wanted"/> is the next file, and <see cref="Give"/> takes its
-/// bytes.
+/// Imports a ZooKeeper <c>version-2</c> directory without doing any I/O. The caller opens the file named by <see cref="Wanted"/> and passes
+/// it to <see cref="Give"/>, until no more files are needed.
 /// </summary>
 /// <remarks>
-/// The import uses the newest intact snapshot and every transaction after it. Like ZooKeeper it skips a corrupt newer snapshot, but it
-/// reports that, and the logs must then reach at least as far as that snapshot did. No content of the files causes an exception.
+/// The import uses the newest intact snapshot and every transaction after it. Like ZooKeeper, it skips a newer snapshot that is corrupt. It
+/// then warns the operator, and requires the logs to reach that snapshot's zxid. Malformed files never cause an exception.
 /// </remarks>
 internal sealed class ZooKeeperImport
 {
@@ -39,12 +39,12 @@ internal sealed class ZooKeeperImport
     /// <summary>The imported state, when no more files are wanted and there is no error.</summary>
     public ZooKeeperState? State => Wanted is null && Error is null ? _state : null;
 
-    /// <summary>The reader for the transactions after the imported ones.</summary>
+    /// <summary>Creates a reader that follows ZooKeeper's logs from the point where this import stopped.</summary>
     public ZooKeeperTail Tail() => new(State!.LastZxid, _lastRecord, LargestEntry);
 
     /// <summary>
-    /// The size of the largest transaction that fits into an entry. A transaction is a little longer than its request, so it may also use
-    /// the space that an entry reserves for identities.
+    /// The size of the largest ZooKeeper transaction that fits into a Raft log entry. A transaction is slightly larger than the request
+    /// that caused it, so it may also use the space that entries reserve for the client's auth identities.
     /// </summary>
     private int LargestEntry => _options.Limits.FrameBytes + _options.Limits.IdentityBytes;
 
@@ -52,8 +52,8 @@ internal sealed class ZooKeeperImport
     public string Snapshot { get; private set; } = "";
 
     /// <summary>
-    /// The reason why the tree may be incomplete although every file was read: there is no log, or all logs end before the snapshot, and
-    /// the operator has not confirmed that there were no later ones.
+    /// An error if writes after the snapshot may be missing, because there is no transaction log or all logs end before the snapshot. Null
+    /// otherwise, or if the operator passed <c>--trust-snapshot</c>.
     /// </summary>
     public ImportError? MissingLogs
     {
@@ -73,8 +73,8 @@ internal sealed class ZooKeeperImport
     }
 
     /// <summary>
-    /// Whether the logs lack the transaction with the zxid of the snapshot. ZooKeeper logs each transaction before a snapshot can hold it.
-    /// A snapshot at the beginning of an epoch has a zxid without a transaction.
+    /// Whether the logs end before the snapshot's zxid. That suggests missing logs, because ZooKeeper logs a transaction before including
+    /// it in a snapshot. A zxid with counter 0 is exempt: it marks the start of an epoch and has no transaction.
     /// </summary>
     private bool EndsBeforeSnapshot => LastLogged < _snapshotZxid && _snapshotZxid.Counter > 0;
 
@@ -86,7 +86,7 @@ internal sealed class ZooKeeperImport
     /// <summary>Notes for the operator that are not errors, of one or two sentences each.</summary>
     public IReadOnlyList<string> Notes => _notes;
 
-    /// <summary>Reads the wanted file, which is not needed afterwards.</summary>
+    /// <summary>Processes the content of the file named by <c>Wanted</c>. The caller may close the file afterwards.</summary>
     public void Give(FileBytes bytes)
     {
         Invariant.Holds(Wanted is not null);
@@ -130,7 +130,7 @@ internal sealed class ZooKeeperImport
         _state!.RequireEveryTransaction(_corruptSnapshots);
         if (!_queue.TryPeek(out var first))
             return;
-        // A new cluster's first log starts an epoch, and follows an initial snapshot that contains no transactions.
+        // In a new cluster, the zxid jumps from the empty initial snapshot to the first transaction of an epoch. That is not a gap.
         var isFirstLog = file.Zxid.Counter == 0 && first.Zxid.Counter == 1;
         if (first.Zxid.Value > file.Zxid.Value + 1 && !isFirstLog)
             Error = new(
@@ -149,13 +149,16 @@ internal sealed class ZooKeeperImport
             Error = _state!.Apply(log.Current);
         }
         if (isGrowing)
-            return;   // ZooKeeper may be writing the end of this log
+            return;   // ZooKeeper is still appending to this log, so an incomplete last record is not an error.
         Error ??= log.Error;
         if (log.Note is { } note)
             _notes.Add(note);
     }
 
-    /// <summary>Returns the transaction of the newest log after which <see cref="Tail"/> can read the rest.</summary>
+    /// <summary>
+    /// Returns the last zxid to import from the log that ZooKeeper is still writing. Up to <c>LeftToTail</c> later transactions are left
+    /// for <see cref="Tail"/>; they must have consecutive zxids and be valid as Raft entries.
+    /// </summary>
     private Zxid LastToImport(ZooKeeperLog log)
     {
         var previous = _state!.LastZxid.Value;

@@ -11,26 +11,26 @@ internal readonly ref struct LogRecord
     /// <summary>The number of the record in the file, from 1.</summary>
     public required int Number { get; init; }
     public required TxnHeader Header { get; init; }
-    /// <summary>The header, the transaction's own record, and a digest in newer files.</summary>
+    /// <summary>The serialized transaction: its header, its body and, in newer ZooKeeper versions, a tree digest.</summary>
     public required ReadOnlySpan<byte> Transaction { get; init; }
 
-    /// <summary>The place at which the record can be read again.</summary>
+    /// <summary>The record's file, offset and header, which allow reading it again later.</summary>
     public LogPlace Place => new(File, Offset, Header);
 
-    /// <summary>Creates an error for something in this record that its checksum did not reveal.</summary>
+    /// <summary>Creates an import error that points at this record, for a problem found although its checksum is valid.</summary>
     public ImportError Error(string what, string remedy) =>
         new(File, Offset, string.Create(CultureInfo.InvariantCulture, $"Record {Number}, transaction {Header.Zxid}: {what}"), remedy);
 }
 
-/// <summary>A reader for a transaction log of ZooKeeper, which checks its records (docs/semantics.md#transaction-logs).</summary>
+/// <summary>Reads and validates the records of a ZooKeeper transaction log (docs/semantics.md#transaction-logs).</summary>
 /// <remarks>
 /// A log ends with the zeros of preallocated space, at the end of the file, or with a record that was being written when the machine
 /// stopped. Such a last record was never acknowledged and is skipped, with a <see cref="Note"/>. Only the last record can be torn. If a
 /// complete record follows, the file is corrupt, and the rest must not be dropped silently.
 /// </remarks>
 /// <param name="file">The name of the log.</param>
-/// <param name="bytes">Its bytes.</param>
-/// <param name="start">The position of the bytes in the file: 0, or that of a record.</param>
+/// <param name="bytes">The content of the log, beginning at <paramref name="start"/>.</param>
+/// <param name="start">The file offset at which <paramref name="bytes"/> begins: 0, or the start of a record.</param>
 internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
 {
     /// <summary>The bytes of a record before its transaction: checksum and length.</summary>
@@ -65,7 +65,7 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
     /// <summary>The error in the file, or null. After an error there is no next record.</summary>
     public ImportError? Error { get; private set; }
 
-    /// <summary>A note for the operator on the end of the log, or null.</summary>
+    /// <summary>A note for the operator if the log ends with a torn record; otherwise null.</summary>
     public string? Note { get; private set; }
 
     /// <summary>Advances to the next record. Returns false at the end, or if there is an <see cref="Error"/>.</summary>
@@ -135,7 +135,10 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
         return true;
     }
 
-    /// <summary>Handles a record without its end mark: it is torn if the file ends inside it, or has only zeros after it.</summary>
+    /// <summary>
+    /// Classifies a record that lacks its end-of-record byte as torn or corrupt. It can be a torn write only if the file ends inside the
+    /// record or has only zeros after it.
+    /// </summary>
     private void HandleMissingEndMark(Frame frame)
     {
         var isLast = frame.Length < 0 || IsPadding(frame.End);
@@ -147,7 +150,10 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
             HandleTornRecord();
     }
 
-    /// <summary>Whether the checksum matches the bytes up to another end mark. Then only the length of the record is wrong.</summary>
+    /// <summary>
+    /// Whether the record's checksum matches when some other end-of-record byte is taken as its end. If so, the record was written
+    /// completely, and its length field is corrupt.
+    /// </summary>
     private bool EndsElsewhere(Frame frame)
     {
         var adler = new Adler32();
@@ -183,19 +189,22 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
 
     private static string Invariantly(FormattableString text) => FormattableString.Invariant(text);
 
-    /// <summary>Whether a complete record with a valid checksum begins at an offset, or at any later one.</summary>
+    /// <summary>Whether a complete record with a valid checksum begins anywhere at or after the given offset.</summary>
     private bool ContainsRecord(long at)
     {
         for (; bytes.FindNonZero(at) is { } nonZero; at++)
         {
-            at = Math.Max(at, nonZero - FrameLength);   // the length of a record is not 0
+            at = Math.Max(at, nonZero - FrameLength);   // skip runs of zeros, because a record's length field is nonzero
             if (IsLaterRecord(FrameAt(at)))
                 return true;
         }
         return false;
     }
 
-    /// <summary>Only a transaction after the current one counts, because the data of a torn record can be a copy of a log.</summary>
+    /// <summary>
+    /// Whether the frame starts an intact record with a higher zxid than the current record. Older records are ignored, because the znode
+    /// data inside a torn record could itself be a copy of a log file.
+    /// </summary>
     private bool IsLaterRecord(Frame frame)
     {
         if (frame.Checksum is < 0 or > uint.MaxValue || frame.Length < TxnHeader.Length)
@@ -204,7 +213,7 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
         return header.Zxid > _current.Header.Zxid && HasEndMark(frame) && MatchesChecksum(frame);
     }
 
-    /// <summary>Whether the file has only zeros from an offset on, or ends before it.</summary>
+    /// <summary>Whether the file contains no nonzero byte at or after the given offset.</summary>
     private bool IsPadding(long at) => bytes.FindNonZero(at) is null;
 
     private bool HasEndMark(Frame frame) => frame.Length > 0 && bytes.Read(frame.End, 1).Span is [EndMark];
@@ -215,7 +224,7 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
         return bytes.TryAppendTo(ref adler, frame.Start, frame.Length) && adler.Value == frame.Checksum;
     }
 
-    /// <summary>Reads the frame of a record. It is all zeros if the file ends inside it.</summary>
+    /// <summary>Reads the checksum and length that start a record. Returns an all-zero frame if the file ends too early.</summary>
     private Frame FrameAt(long at)
     {
         var reader = new JuteReader(bytes.Read(at, FrameLength).Span);
@@ -223,7 +232,7 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
         return reader.Failed ? default : frame;
     }
 
-    /// <summary>The offset, the checksum and the length of a transaction, as its record states them.</summary>
+    /// <summary>The file offset of a transaction, with the unverified checksum and length that precede it.</summary>
     private readonly record struct Frame(long Start, long Checksum, int Length)
     {
         /// <summary>The offset of the end mark.</summary>

@@ -10,7 +10,7 @@ internal readonly record struct SnapshotDigest(Zxid Zxid, int Version, ulong Val
 /// <summary>A session as ZooKeeper stores it.</summary>
 internal readonly record struct ImportedSession(SessionId Id, int TimeoutMilliseconds);
 
-/// <summary>A znode as ZooKeeper stores it. The path of the root is empty, and the ACL is encoded with its count.</summary>
+/// <summary>A znode in a ZooKeeper snapshot. The root has an empty path, and the encoded ACL begins with its entry count.</summary>
 internal readonly ref struct SnapshotZnode
 {
     public required ReadOnlySpan<byte> Path { get; init; }
@@ -28,7 +28,7 @@ internal interface IZooKeeperSnapshotSink
     string? Add(in SnapshotZnode node);
 }
 
-/// <summary>A snapshot file of ZooKeeper: sessions, znodes with their ACLs, and the optional parts after the first seal.</summary>
+/// <summary>Reads a ZooKeeper snapshot file: the sessions, the znodes with their ACLs, and the optional trailing digest and zxid.</summary>
 /// <remarks>
 /// A seal is the Adler-32 checksum of everything before it, including earlier seals. So every byte of the file is checked. The parts after
 /// the first seal were added by later versions and may be missing; their lengths show which ones exist (docs/semantics.md#snapshots).
@@ -44,7 +44,7 @@ internal sealed class ZooKeeperSnapshot
 
     public const int FormatVersion = 2;
 
-    /// <summary>The database id in the header, which no version uses.</summary>
+    /// <summary>The placeholder for the header's database id, which no ZooKeeper version uses.</summary>
     public const long NoDatabaseId = -1;
 
     /// <summary>The id of <see cref="OpenAcl"/>, which is not in the ACL table.</summary>
@@ -54,10 +54,10 @@ internal sealed class ZooKeeperSnapshot
     private const int SealLength = sizeof(long) + 5;
     private const int LastProcessedLength = sizeof(long) + SealLength;
 
-    /// <summary>The path that ends the znodes, which is also the mark after every checksum.</summary>
+    /// <summary>The sentinel path that terminates the list of znodes. ZooKeeper also writes it after every checksum.</summary>
     public static ReadOnlySpan<byte> End => "/"u8;
 
-    /// <summary><see cref="End"/> with its length.</summary>
+    /// <summary><see cref="End"/> as it appears in the file, with its length prefix.</summary>
     private static ReadOnlySpan<byte> EncodedEnd => [0, 0, 0, 1, (byte)'/'];
 
     /// <summary>The ACL with all permissions for world:anyone, which is not in the ACL table.</summary>
@@ -65,7 +65,7 @@ internal sealed class ZooKeeperSnapshot
 
     private readonly FileBytes _bytes;
     private readonly JuteFileReader _reader;
-    private readonly IZooKeeperSnapshotSink? _sink;   // null while the file is only checked
+    private readonly IZooKeeperSnapshotSink? _sink;   // null in the first pass, which only validates the file
     private readonly Dictionary<long, ReadOnlyMemory<byte>> _acls = [];
     private readonly Arena _record = new();
 

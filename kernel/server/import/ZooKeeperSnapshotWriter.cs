@@ -3,12 +3,12 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>A writer of snapshot files in ZooKeeper's format. It returns the file in portions.</summary>
+/// <summary>Serializes a state machine as a ZooKeeper snapshot file, one chunk at a time.</summary>
 /// <remarks>
 /// The file ends after the first checksum. ZooKeeper 3.6 appends a digest of the tree and 3.9 the last zxid, but each server expects only
 /// the parts that its own settings enable. Only a file without them can be read by every version with all settings.
 /// </remarks>
-/// <param name="machine">The state. It must not change until the end.</param>
+/// <param name="machine">The state machine. It must not change until the last chunk is written.</param>
 internal sealed class ZooKeeperSnapshotWriter(Machine machine)
 {
     private const int PortionBytes = 1 << 20;
@@ -17,7 +17,7 @@ internal sealed class ZooKeeperSnapshotWriter(Machine machine)
     private Adler32 _adler = new();
     private int _next = Tree.Root;
 
-    /// <summary>Writes the next portion, which is valid until the following call. It is empty at the end of the file.</summary>
+    /// <summary>Returns the next chunk of the file, which is valid until the following call; empty at the end of the file.</summary>
     public ReadOnlySpan<byte> Next()
     {
         _portion.Clear();
@@ -91,7 +91,7 @@ internal sealed class ZooKeeperSnapshotWriter(Machine machine)
         var acl = machine.Tree.AclOf(slot);
         var path = slot == Tree.Root ? [] : tree.PathOf(slot);
         var data = tree.DataOf(slot, out var isNull);
-        // The configuration is left empty, because a ZooKeeper server writes the members of its own ensemble there.
+        // Leave /zookeeper/config empty, because ZooKeeper fills it with the members of its own ensemble.
         var isConfig = path.SequenceEqual(SystemNodes.Config);
         writer.Buffer(path);
         writer.Buffer(isConfig ? [] : data, isNull && !isConfig);

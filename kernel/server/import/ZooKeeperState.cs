@@ -3,7 +3,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;
 
-/// <summary>The state in a ZooKeeper data directory: a snapshot, and the later transactions of the logs.</summary>
+/// <summary>Rebuilds ZooKeeper's tree and sessions by loading a snapshot and replaying the transactions logged after it.</summary>
 internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
 {
     private const string Incomplete = "Logs are missing. If the server has a separate dataLogDir, specify it too. "
@@ -15,12 +15,12 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     private readonly DigestCheck _check;
     private readonly ulong _firstDigest;
     private ZooKeeperReplay _replay;
-    private Zxid _requiredZxid;     // the replay must reach it, because a file in the directory refers to it
+    private Zxid _requiredZxid;     // replay must reach this zxid, because a snapshot refers to it
     private Zxid _previous;         // the zxid of the last record that was read
     private long _newestStatZxid;   // the newest zxid in a Stat of the snapshot
     private List<Zxid> _corruptSnapshots = [];
 
-    /// <summary>Creates the state in a snapshot, or that of a server without any transactions.</summary>
+    /// <summary>Loads the given snapshot, or starts with an empty tree if it is null.</summary>
     /// <param name="snapshot">The snapshot, or null.</param>
     /// <param name="zxid">The number in the snapshot's name: the last transaction that it certainly contains.</param>
     /// <param name="ignoreDigests">Whether to ignore ZooKeeper's digests.</param>
@@ -34,7 +34,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         Flaw = snapshot?.ReadInto(this);
         Require(snapshot?.Digest?.Zxid ?? Zxid.Zero);
         Require(snapshot?.LastProcessed ?? Zxid.Zero);
-        // The other system znodes contribute nothing.
+        // Of the built-in znodes, only the root and /zookeeper count toward ZooKeeper's digest.
         _firstDigest = (ulong)ZooKeeperDigest.Of(Tree, Tree.Root) + ZooKeeperDigest.Of(Tree, Tree.Find(SystemNodes.ZooKeeper));
         if (snapshot is not null)
             _check.Begin(snapshot, zxid, Digest);
@@ -51,16 +51,20 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
 
     public Zxid LastZxid { get; private set; }
 
-    /// <summary>The last transaction of which the snapshot may contain a part.</summary>
+    /// <summary>The last transaction whose effects may be partly included in the fuzzy snapshot.</summary>
     /// <remarks>
-    /// A snapshot without a digest does not show a later deletion. But ZooKeeper had committed that transaction, so it is applied too.
+    /// A snapshot without a digest may also reflect a later deletion that leaves no zxid behind. That is harmless: ZooKeeper had committed
+    /// the deletion, so it will be applied too.
     /// </remarks>
     public Zxid FuzzyEnd => new(NewestKnownZxid.Value + 1);
 
-    /// <summary>The newest transaction that a snapshot refers to.</summary>
+    /// <summary>The highest zxid found in a snapshot's file name, trailer or znode Stats.</summary>
     public Zxid NewestKnownZxid => new(Math.Max(_requiredZxid.Value, _newestStatZxid));
 
-    /// <summary>The message about the znodes whose ACL is in no file, after <see cref="Finish"/>; null if there are none.</summary>
+    /// <summary>
+    /// A warning that lists the znodes whose ACLs are missing from both the snapshot and the logs; null if there are none. Set by
+    /// <see cref="Finish"/>.
+    /// </summary>
     public string? LostAcls { get; private set; }
 
     /// <summary>ZooKeeper's digest of the tree.</summary>
@@ -73,19 +77,21 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
 
     private Tree Tree => Machine.Tree;
 
-    /// <summary>The ACL with no permission for world:anyone. An empty list would permit everything.</summary>
+    /// <summary>An ACL that denies all access: one world:anyone entry with no permissions. An empty ACL would permit everything.</summary>
     private static ReadOnlySpan<byte> ClosedAcl => "\0\0\0\u0001\0\0\0\0\0\0\0\u0005world\0\0\0\u0006anyone"u8;
 
     /// <summary>
-    /// Whether no transaction can be missing between two zxids: the counter increases by one, and begins again in each epoch.
+    /// Whether <paramref name="next"/> can directly follow <paramref name="last"/>: its counter is one higher in the same epoch, or is 1 in
+    /// a new epoch.
     /// </summary>
     public static bool Follows(Zxid next, Zxid last) => next.Epoch == last.Epoch ? next.Counter == last.Counter + 1 : next.Counter == 1;
 
     /// <summary>
-    /// Requires consecutive zxids within each log too. ZooKeeper skips a zxid there when it refuses a malformed multi. But it also
-    /// continues the same log after it has received a snapshot, and that snapshot may not be the one that was loaded.
+    /// Makes a zxid gap inside a log file an error. Such gaps are normally tolerated, because ZooKeeper skips a zxid when it rejects a
+    /// malformed multi. But a gap also appears where ZooKeeper received a snapshot from its leader, and if that snapshot is corrupt, the
+    /// transactions in the gap are lost.
     /// </summary>
-    /// <param name="corruptSnapshots">The zxids of the newer snapshots that could not be loaded. The logs must lead through each.</param>
+    /// <param name="corruptSnapshots">The zxids of the newer snapshots that could not be loaded. The logs must cover each of them.</param>
     public void RequireEveryTransaction(List<Zxid> corruptSnapshots)
     {
         _corruptSnapshots = corruptSnapshots;
@@ -131,7 +137,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
                 withoutAcl.Add(slot);
             if (Tree.ZnodeOf(slot) is { IsEphemeral: true } znode && Machine.Sessions.Find(znode.EphemeralOwner) == Sessions.None)
                 orphans.Add(slot);
-            // Stats znodes change in place, without a transaction, so neither the log nor a snapshot has their exact content.
+            // Recompute quota usage. ZooKeeper updates its quota stats znodes without a transaction, so neither the log nor a snapshot has
+            // their exact content.
             if (Tree.PathOf(slot).StartsWith(SystemNodes.Quota))
                 Tree.Quotas.RecountAbove(Tree.PathOf(slot));
         }
@@ -140,8 +147,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         if (orphans is [var first, ..])
             notes.Add(string.Create(CultureInfo.InvariantCulture, $"{orphans.Count} ephemerals from unknown sessions are not imported, ")
                 + $"including {Name(first)} of session {Tree.ZnodeOf(first).EphemeralOwner}.");
-        // ZooKeeper would set the parents' pzxid to the last zxid. A takeover leaves it unchanged, because each member's import stops at a
-        // different transaction.
+        // When deleting orphaned ephemerals, ZooKeeper would set each parent's pzxid to the last zxid. A takeover leaves pzxid unchanged:
+        // each member's import stops at a different transaction, so their trees would otherwise diverge.
         var pzxid = isForTakeover ? Zxid.Zero : LastZxid;
         foreach (var orphan in orphans)
             _replay.Delete(Tree.PathOf(orphan), pzxid);
@@ -187,7 +194,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     private void Require(Zxid zxid) => _requiredZxid = zxid > _requiredZxid ? zxid : _requiredZxid;
 
     /// <summary>
-    /// Whether a corrupt snapshot lies before the next transaction. Such a snapshot came from a leader, and no log has its content.
+    /// Whether a corrupt snapshot's zxid lies between the last applied transaction and <paramref name="next"/>. ZooKeeper received such a
+    /// snapshot from its leader, so the local logs cannot replace it.
     /// </summary>
     private bool SkipsCorruptSnapshot(Zxid next)
     {

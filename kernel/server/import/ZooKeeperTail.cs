@@ -7,9 +7,9 @@ internal sealed record LogPlace(string File, long Offset, TxnHeader Header);
 
 /// <summary>A reader that follows the logs of a running ZooKeeper server (docs/design/takeover.md).</summary>
 /// <remarks>
-/// It reads in rounds: <see cref="Begin"/> takes the names of the files, and <see cref="Give"/> the bytes that are <see cref="Wanted"/>.
-/// Each round first reads the last known record again. ZooKeeper truncates a log before it writes the next one, so if that record is still
-/// there after the directory was listed, everything that the listed logs have after it continues the known history.
+/// The caller polls in rounds: it passes a directory listing to <see cref="Begin"/>, and then each <see cref="Wanted"/> byte range to
+/// <see cref="Give"/>. To detect truncation, each round first rereads the last known record. ZooKeeper truncates a log before it writes the
+/// next one, so if that record still exists after the listing, all later records in the listed logs continue the known history.
 /// </remarks>
 /// <param name="last">The last imported transaction.</param>
 /// <param name="known">The last record that the import has read; null if there was none.</param>
@@ -25,19 +25,22 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     private Zxid _nextEpoch;
     private bool _hasEnded;
 
-    /// <summary>The last transaction that was found.</summary>
+    /// <summary>The zxid of the last transaction read so far.</summary>
     public Zxid Last { get; private set; } = last;
 
-    /// <summary>The part of a log that is needed next; null at the end of a round.</summary>
+    /// <summary>The byte range that the caller must read next; null when the polling round is over.</summary>
     public (string File, long Offset, int Length)? Wanted { get; private set; }
 
-    /// <summary>The transactions that this round has found, each after its length (4 bytes, big-endian).</summary>
+    /// <summary>The transactions read in this polling round, each prefixed with its length (4 bytes, big-endian).</summary>
     public ReadOnlySpan<byte> Found => _found.Written;
 
     /// <summary>Whether this round has reached the end of the logs.</summary>
     public bool IsAtEnd { get; private set; }
 
-    /// <summary>Why the logs do not continue what was read, so that the import has to start again; null while they do.</summary>
+    /// <summary>
+    /// The reason why ZooKeeper's logs can no longer be followed, such as a truncation or a zxid gap; otherwise null. If it is set, the
+    /// import must start over.
+    /// </summary>
     public string? Interruption { get; private set; }
 
     /// <summary>The corruption in a log that ZooKeeper no longer writes; null if none was found.</summary>
@@ -51,9 +54,9 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
         record.Transaction.Length <= largest && ZooKeeperReplay.CanApply(record.Transaction)
         && !ZooKeeperReplay.IsAmbiguous(record.Header.Session);
 
-    /// <summary>Begins a round.</summary>
-    /// <param name="folder">The files, listed after the last round.</param>
-    /// <param name="hasEnded">Whether ZooKeeper had exited before they were listed.</param>
+    /// <summary>Starts a round of polling ZooKeeper's logs for new transactions.</summary>
+    /// <param name="folder">A listing of ZooKeeper's files, taken after the previous round.</param>
+    /// <param name="hasEnded">Whether ZooKeeper had exited before the listing was taken.</param>
     public void Begin(ZooKeeperFolder folder, bool hasEnded)
     {
         _folder = folder;
@@ -70,7 +73,10 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
             Wanted = (_known.File, _known.Offset, PortionBytes);
     }
 
-    /// <summary>Takes the requested bytes: fewer at the end of the file, and none if the file no longer exists.</summary>
+    /// <summary>
+    /// Processes the byte range requested by <c>Wanted</c>. The caller passes fewer bytes at the end of the file, and none if the file no
+    /// longer exists.
+    /// </summary>
     public void Give(ReadOnlySpan<byte> bytes)
     {
         var (file, offset, length) = Wanted!.Value;
@@ -98,7 +104,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
         else if (!isIntact)
             Interruption = $"ZooKeeper has truncated or deleted {file}";
         else if (log.Error is not null && IsLogClosed)
-            Error = log.Error;   // otherwise ZooKeeper may be writing the record
+            Error = log.Error;   // in a log that is still open, the bad record may just be partly written
         else if (bytes.Length == length && IsLogClosed)
             Wanted = (file, offset + length, PaddingPortionBytes);
         else
@@ -125,10 +131,13 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
         if (_logs.TryDequeue(out var log))
             Wanted = (log.Name, 0, PortionBytes);
         else
-            IsAtEnd = !_hasEnded || CheckSnapshotsBefore(new(long.MaxValue));   // while ZooKeeper runs, a snapshot can be ahead of its log
+            // Check for a newer snapshot only after ZooKeeper has exited. While it runs, a snapshot can be ahead of the log.
+            IsAtEnd = !_hasEnded || CheckSnapshotsBefore(new(long.MaxValue));
     }
 
-    /// <summary>Takes the next record. Returns false if the round ends before it.</summary>
+    /// <summary>
+    /// Adds the record's transaction to <c>Found</c> if it is new. Returns false if this polling round must stop before the record.
+    /// </summary>
     private bool Take(in LogRecord record)
     {
         var zxid = record.Header.Zxid;
@@ -150,9 +159,9 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     }
 
     /// <summary>
-    /// Returns whether the first transaction of an epoch continues the last transaction. ZooKeeper may have replaced its history by a
-    /// snapshot of the new leader, without a truncation. Only files that were listed after the record was read show that there is no such
-    /// snapshot. So the first round that finds the record only remembers it.
+    /// Returns whether the first transaction of a new epoch is known to directly follow the last one read. In between, ZooKeeper may have
+    /// installed a snapshot from the new leader without truncating its log. Only a directory listing taken after the record was read can
+    /// rule that out, so the record is accepted one polling round later.
     /// </summary>
     private bool TryBeginEpoch(Zxid first)
     {
@@ -161,7 +170,10 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
         return wasSeen && CheckSnapshotsBefore(first);
     }
 
-    /// <summary>Sets <see cref="Interruption"/> and returns false if a snapshot may lie between <see cref="Last"/> and a zxid.</summary>
+    /// <summary>
+    /// Sets <see cref="Interruption"/> and returns false if ZooKeeper may have installed a snapshot between <see cref="Last"/> and
+    /// <paramref name="next"/>, in which case its logs may lack transactions.
+    /// </summary>
     private bool CheckSnapshotsBefore(Zxid next)
     {
         foreach (var snapshot in _folder.Snapshots)

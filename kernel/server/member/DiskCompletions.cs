@@ -7,7 +7,7 @@ internal sealed class DiskCompletions(
     ServerContext context, Lifecycle lifecycle, ProposalParts proposals, SnapshotParts snapshots, TakeoverParts takeover,
     Bootstrap bootstrap, ApplyStall applyStall)
 {
-    /// <summary>Processes a completion. A failed journal or superblock write or flush is fatal.</summary>
+    /// <summary>Dispatches a completed disk request. Failing to write or flush the journal or the superblock is fatal.</summary>
     public void Process(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
         switch (DiskTickets.OwnerOf(ticket))

@@ -10,15 +10,18 @@ internal sealed class LeaderTracker(
     private Instant _leaderlessSince = Instant.Never;
 
     /// <summary>
-    /// The leader that accepts proposals; the default if there is none. A leader accepts none before it has applied its no-op entry. A
-    /// follower that has applied this entry knows that the leader has, too.
+    /// The leader that is ready to accept proposals, or the default id if there is none. A new leader is ready once it has applied its
+    /// term's no-op entry. A follower treats it as ready once the follower has applied that entry itself.
     /// </summary>
     private ServerId EstablishedLeader =>
         _raft.IsEstablishedLeader ? context.Settings.Id
         : servingRules.FollowsEstablishedLeader ? _raft.Leader
         : default;
 
-    /// <summary>Handles a new leader or a new term. Proposals that may be lost are forwarded again, and touch reports start anew.</summary>
+    /// <summary>
+    /// Detects a change of leader or term. Pending proposals are then forwarded again, since the old leader may have lost them, and session
+    /// touch reports start over.
+    /// </summary>
     public void Update()
     {
         var leader = EstablishedLeader;
@@ -51,7 +54,10 @@ internal sealed class LeaderTracker(
         _leaderlessSince = Instant.Never;
     }
 
-    /// <summary>Processes a link to another server that was established or lost. What was sent to the leader may be lost.</summary>
+    /// <summary>
+    /// Handles a peer link going up or down. If the peer is the leader, frames in flight may have been lost, so pending proposals are
+    /// resent and the outstanding touch report is abandoned.
+    /// </summary>
     public void LinkChanged(ServerId peer)
     {
         if (peer != _raft.Leader)

@@ -8,13 +8,14 @@ internal sealed class MemberMessages(
     SnapshotParts snapshots, MembershipParts membership, AutopilotParts autopilot, ApplyParts apply, TakeoverParts takeover,
     AdminParts admin, LeaderTracker leader)
 {
-    /// <summary>Processes a link to another server that was established or lost.</summary>
+    /// <summary>Handles a peer link going up or down.</summary>
     public void LinkChanged(ServerId peer, bool isUp, Effects effects)
     {
         context.Links.Changed(peer, isUp);
-        autopilot.Newcomers.LinkChanged(peer);   // the host also confirms addresses during recovery
+        // Needed even during recovery: a link change invalidates peer addresses that the host has already confirmed.
+        autopilot.Newcomers.LinkChanged(peer);
         if (!lifecycle.IsRecovered)
-            return;   // processed when recovery has ended
+            return;   // the other components learn of the link once recovery has finished
         membership.Bootstrap.LinkChanged(peer, isUp, effects);
         leader.LinkChanged(peer);
         admin.Reporter.LinkChanged(peer);
@@ -31,7 +32,7 @@ internal sealed class MemberMessages(
         RecordSender(from, message, effects);
         if (membership.Bootstrap.TryProcess(from, message, effects))
             return;
-        // Other messages are ignored until both servers know their ensemble.
+        // Only bootstrap messages are processed until both this server and the sender have a cluster id.
         if (lifecycle.IsInEnsemble && message.Sender.Ensemble != 0)
             Process(from, message, effects);
     }
@@ -48,17 +49,19 @@ internal sealed class MemberMessages(
         autopilot.Newcomers.Heard(from, message.Sender);
     }
 
-    /// <summary>Processes a message between members of an ensemble. Messages of a former leader are ignored.</summary>
+    /// <summary>
+    /// Dispatches a peer message by its kind. Kinds that only a leader sends are ignored if they come from a deposed leader.
+    /// </summary>
     private void Process(ServerId from, in PeerMessage message, Effects effects)
     {
         var raft = context.Raft;
         switch (message.Kind)
         {
             case PeerKind.Append or PeerKind.RepairEntries when snapshots.Installer.IsInstalling:
-                break;   // the leader sends them again after the snapshot
+                break;   // drop the entries; the leader resends them after the snapshot is installed
             case PeerKind.Append or PeerKind.RepairEntries or PeerKind.SnapshotChunk when takeover.RefusesEntries:
                 break;
-            case < PeerKind.SnapshotChunk:   // the kinds that consensus reads
+            case < PeerKind.SnapshotChunk:   // all kinds below SnapshotChunk are Raft messages
                 raft.Receive(from, message, context.Now, effects);
                 break;
             case var _ when !raft.AdmitOrWarnOfStranger(from, message):

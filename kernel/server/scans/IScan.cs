@@ -7,7 +7,9 @@ namespace Quorate.Kernel.Scans;
 /// <remarks>A scan changes nothing, and keeps no reference to the state between two portions (docs/design/tree.md#scans).</remarks>
 internal interface IScan
 {
-    /// <summary>The work of a portion, in bytes touched. The last item of a portion can exceed it.</summary>
+    /// <summary>
+    /// The work budget for one call of <c>Advance</c>, in bytes touched. The last znode or session visited may overshoot it.
+    /// </summary>
     const int PortionBytes = 4096 * WorkMeter.ItemBytes;
 
     /// <summary>Reads the next portion, and returns whether the scan is complete.</summary>

@@ -32,7 +32,9 @@ internal sealed record SessionRanking(SessionUse[] Sessions, int Total);
 /// <param name="search">A substring of the session id or client address to filter by; empty for all sessions.</param>
 internal sealed class SessionScan(SessionOrder order, int count, string search) : IScan
 {
-    /// <summary>A row takes two lookups in hash tables, so it counts as several items.</summary>
+    /// <summary>
+    /// The number of session table rows scanned per call. Each needs two hash lookups, so it is charged as four work items.
+    /// </summary>
     public const int RowsPerPortion = IScan.PortionBytes / (4 * WorkMeter.ItemBytes);
 
     private readonly byte[] _search = Encoding.UTF8.GetBytes(search.ToLowerInvariant());
@@ -40,7 +42,7 @@ internal sealed class SessionScan(SessionOrder order, int count, string search) 
     private readonly Arena _id = new(32);
     private int _row, _total;
 
-    /// <summary>Returns the result of the complete scan, once.</summary>
+    /// <summary>Returns the ranking after the scan has finished. Call it only once, because it empties the collected results.</summary>
     public SessionRanking Take() => new(_largest.Take(), _total);
 
     /// <inheritdoc/>

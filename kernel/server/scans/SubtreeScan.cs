@@ -17,7 +17,7 @@ internal enum SubtreeOrder
 internal sealed record SubtreeUse(string Path, int Znodes, long Bytes, int Children);
 
 /// <summary>The largest subtrees at any depth.</summary>
-/// <param name="Subtrees">The subtrees, the largest first. So each comes before those inside it.</param>
+/// <param name="Subtrees">The subtrees, largest first, so each one precedes the subtrees nested in it.</param>
 /// <param name="Total">The number of subtrees that were compared, one for each znode.</param>
 /// <param name="HasHidden">Whether znodes were left out because the caller may not see them.</param>
 internal sealed record SubtreeRanking(SubtreeUse[] Subtrees, int Total, bool HasHidden);
@@ -31,7 +31,7 @@ internal sealed class SubtreeScan(string top, SubtreeOrder order, int count, boo
     private readonly TopList<SubtreeUse> _largest = new(count);
     private int _total;
 
-    /// <summary>Returns the result of the complete scan, once.</summary>
+    /// <summary>Returns the ranking after the scan has finished. Call it only once, because it empties the collected results.</summary>
     public SubtreeRanking Take() => new(_largest.Take(), _total, HasHidden);
 
     /// <inheritdoc/>

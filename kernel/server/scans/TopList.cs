@@ -6,7 +6,9 @@ internal sealed class TopList<T>(int capacity)
     private readonly PriorityQueue<T, (long Score, long Seniority)> _lowestFirst = new();
     private long _added;
 
-    /// <summary>Returns whether an item with a score would be kept, so that the caller need not create the others.</summary>
+    /// <summary>
+    /// Returns whether an item with the given score would be kept, so that the caller can avoid allocating one that would not.
+    /// </summary>
     public bool Admits(long score) => _lowestFirst.Count < capacity || (_lowestFirst.TryPeek(out _, out var last) && score > last.Score);
 
     public void Add(T item, long score)

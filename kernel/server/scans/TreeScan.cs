@@ -10,16 +10,19 @@ namespace Quorate.Kernel.Scans;
 /// <param name="Children">The children of this znode, including those that the caller may not read.</param>
 internal record struct SubtreeTotals(int Znodes, long Bytes, int Children);
 
-/// <summary>A depth-first walk through a subtree that changes between its portions. Siblings come in the order of creation.</summary>
+/// <summary>
+/// An incremental depth-first walk of a subtree, which tolerates changes to the tree between calls. Siblings are visited in creation order.
+/// </summary>
 /// <remarks>
 /// It visits a znode only if the caller may read both the znode and its parent, as <see cref="CallerAccess.MayShow"/> demands. Other znodes
 /// are also left out of the totals, so the tree's own subtree totals cannot be used.
 /// </remarks>
 /// <param name="top">The path at which the walk begins.</param>
-/// <param name="seesAll">Whether the caller may read every znode. Otherwise it has no identity.</param>
+/// <param name="seesAll">Whether the caller may read every znode. If false, ACLs are checked as for an anonymous client.</param>
 internal abstract class TreeScan(string top, bool seesAll) : IScan
 {
-    private readonly List<Level> _levels = [];   // reused, so that a znode costs no allocation
+    // The traversal stack. Its elements are reused, so that visiting a znode allocates nothing.
+    private readonly List<Level> _levels = [];
     private int _depth;
 
     /// <summary>Whether there was a znode at the top path when the walk began.</summary>
@@ -34,7 +37,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
     /// <inheritdoc/>
     public bool Advance(Machine machine, Front front) => Advance(machine.Tree, IScan.PortionBytes);
 
-    /// <summary>Walks on until it has touched a number of bytes, and returns whether the walk is complete.</summary>
+    /// <summary>Continues the walk for about <paramref name="workMax"/> bytes of work, and returns whether it is complete.</summary>
     public bool Advance(Tree tree, long workMax)
     {
         var access = new CallerAccess(tree, [], seesAll);
@@ -53,7 +56,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
         return true;
     }
 
-    /// <summary>Handles a znode after all znodes below it, and returns the number of bytes that it has read or copied.</summary>
+    /// <summary>Visits a znode after all its descendants. Returns the bytes read or copied, which count toward the work budget.</summary>
     protected abstract int Visit(Tree tree, int slot, SubtreeTotals totals);
 
     private void Begin(Tree tree, CallerAccess access)
@@ -63,7 +66,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
             Enter(tree, access, slot);
     }
 
-    /// <summary>Adjusts the walk to the deletions and ACL changes since the last portion.</summary>
+    /// <summary>Repairs the traversal stack after any znode deletions and ACL changes since the previous call of <c>Advance</c>.</summary>
     private void Resume(Tree tree, CallerAccess access)
     {
         while (_depth > 0 && !_levels[_depth - 1].Znode.IsIn(tree))
@@ -74,7 +77,8 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
             level.IsVisible = access.MayShow(level.Znode.Slot);
             if (level.LastChild is not { } last || last.IsIn(tree))
                 continue;
-            // The link to the next sibling is gone. So the walk begins at the first child again, and skips the visited children.
+            // The last visited child was deleted, so its next-sibling link is gone. Restart at the first child, and skip those already
+            // visited.
             level.LastChild = null;
             level.SkipsThrough = Math.Max(level.SkipsThrough, last.Ordinal);
         }
@@ -125,7 +129,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
         return level.IsVisible ? Visit(tree, slot, level.Totals) : 0;
     }
 
-    /// <summary>A slot, with the fields that distinguish its znode from a later znode in the same slot.</summary>
+    /// <summary>A reference to a znode by tree slot, with enough fields to detect that the znode was deleted or the slot reused.</summary>
     private readonly record struct Bookmark(int Slot, int Parent, Zxid Czxid, long Ordinal)
     {
         public static Bookmark Of(Tree tree, int slot)
@@ -137,7 +141,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
         public bool IsIn(Tree tree) => Slot < tree.HighWater && this == Of(tree, Slot);
     }
 
-    /// <summary>A znode that the walk has entered and not left.</summary>
+    /// <summary>A frame of the traversal stack: a znode whose children are still being visited.</summary>
     private sealed class Level
     {
         public Bookmark Znode;
@@ -145,7 +149,9 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
         /// <summary>The child count when the walk entered the znode. It bounds the walk, however fast clients add children.</summary>
         public int ChildrenMax;
         public Bookmark? LastChild;
-        /// <summary>The ordinal up to which children are skipped.</summary>
+        /// <summary>
+        /// Children with a creation ordinal up to this one were already visited, and are skipped if the child list is rescanned.
+        /// </summary>
         public long SkipsThrough;
         public SubtreeTotals Totals;
     }

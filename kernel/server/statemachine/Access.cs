@@ -5,12 +5,12 @@ namespace Quorate.Kernel.StateMachine;
 /// <summary>Decides whether a connection's identities permit an operation on a znode (docs/semantics.md#access-decisions).</summary>
 /// <remarks>
 /// <para>
-/// The result depends only on the list and on the identities. Both are in the log, so every member gets the same result. A single matching
-/// entry suffices; there are no denials. The super user may do everything.
+/// The result depends only on the ACL and the client's identities. Both are in the log, so every member gets the same result. One matching
+/// ACL entry is enough; there are no deny entries. The superuser may do everything.
 /// </para>
 /// <para>
-/// The result for a long list is cached until other identities are checked. So a request checks each long list once, however many
-/// operations it has. Reads and entries each have their own instance.
+/// The result for a long ACL is cached until different identities are checked. So a request evaluates each long ACL once, however many
+/// operations it has. Client reads and applied log entries use separate instances of this class.
 /// </para>
 /// </remarks>
 internal sealed class Access
@@ -20,19 +20,19 @@ internal sealed class Access
     private const int CacheCapacity = 1024;
 
     private readonly ProvenIdentities _identities = new();
-    private Dictionary<ulong, Permissions> _cache = [];   // by the serial number of the list
+    private Dictionary<ulong, Permissions> _cache = [];   // the current requester's permissions, by ACL serial number
     private AclTable? _lists;
     private bool _isInRequest, _knowsRequester;
 
-    /// <summary>The work of the ACL checks. Reads also count their work here.</summary>
+    /// <summary>Measures the bytes touched by ACL checks. Read requests charge their own work to this meter too.</summary>
     public WorkMeter Work { get; } = new();
 
-    /// <summary>The number of list entries that were compared with identities.</summary>
+    /// <summary>The total number of ACL entries that have been compared with client identities.</summary>
     public long EntriesRead { get; private set; }
 
-    /// <summary>Whether a list grants any of the requested permissions. Adds to <see cref="Work"/> and <see cref="EntriesRead"/>.</summary>
-    /// <param name="lists">The lists of the tree.</param>
-    /// <param name="list">The znode's list. A null or empty list permits everything.</param>
+    /// <summary>Whether an ACL grants any of the requested permissions. Adds to <see cref="Work"/> and <see cref="EntriesRead"/>.</summary>
+    /// <param name="lists">The tree's ACL table.</param>
+    /// <param name="list">The index of the znode's ACL in that table. A null or empty ACL permits everything.</param>
     /// <param name="any">The requested permissions, of which a single one suffices: getACL requests READ or ADMIN.</param>
     /// <param name="identities">The identities of the connection, as encoded by <see cref="Identities"/>.</param>
     /// <param name="skip">Whether everything is permitted (skipACL).</param>
@@ -43,7 +43,10 @@ internal sealed class Access
         return IsSuper(lists, identities) || (PermissionsOf(lists, list) & any) != 0;
     }
 
-    /// <summary>Whether the identities include the super user. Caches them as the requester, which counts as work.</summary>
+    /// <summary>
+    /// Whether the given identities include the superuser. Also caches them for the following ACL checks, and charges that to the work
+    /// meter.
+    /// </summary>
     public bool IsSuper(AclTable lists, ReadOnlySpan<byte> identities)
     {
         if (_knowsRequester)
@@ -56,8 +59,8 @@ internal sealed class Access
     }
 
     /// <summary>
-    /// Begins a request with many operations. All decisions must be for the same identities until the result is disposed, since they are
-    /// compared only once.
+    /// Opens a scope for a request that needs many ACL checks. The client's identities are read only once, so every check must pass the
+    /// same identities until the scope is disposed.
     /// </summary>
     public Request BeginRequest()
     {
@@ -77,7 +80,7 @@ internal sealed class Access
         _identities.Set(identities, lists.HashKey);
         Work.Touch(identities.Length + _identities.Count * WorkMeter.ItemBytes);
         if (_cache.Count > CacheCapacity)
-            _cache = [];   // clearing a large table takes time, and the next identities may follow soon
+            _cache = [];   // Replace a large dictionary: clearing costs time proportional to its capacity, on every change of requester.
         else if (_cache.Count > 0)
             _cache.Clear();
     }

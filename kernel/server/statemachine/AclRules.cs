@@ -7,16 +7,16 @@ namespace Quorate.Kernel.StateMachine;
 /// </remarks>
 internal static class AclRules
 {
-    /// <summary>The number of entries up to which the check for equal entries allocates nothing.</summary>
+    /// <summary>For ACLs with up to this many entries, the hash table that detects duplicates is allocated on the stack.</summary>
     private const int CountOnStack = 64;
 
-    /// <summary>Appends the list to store, prefixed with its count. Appends nothing if the list is invalid.</summary>
-    /// <param name="given">The list that the client sent.</param>
+    /// <summary>Validates and normalizes a client's ACL, and writes it with its entry count. Writes nothing if it is invalid.</summary>
+    /// <param name="given">The ACL that the client sent.</param>
     /// <param name="identities">The identities of the client, as encoded by <see cref="Identities"/>.</param>
     /// <param name="settings">The replicated settings; they decide whether x509 and sasl entries are accepted.</param>
-    /// <param name="limits">The limits on the entries and bytes of a list.</param>
-    /// <param name="into">Receives the list.</param>
-    /// <param name="exceeded">The limit that makes the list invalid; default if none does.</param>
+    /// <param name="limits">The limits on an ACL's entry count and size.</param>
+    /// <param name="into">Receives the ACL to store.</param>
+    /// <param name="exceeded">The limit that the ACL exceeds; default if there is none.</param>
     /// <returns><see cref="ErrorCode.Ok"/> or <see cref="ErrorCode.InvalidAcl"/>.</returns>
     public static ErrorCode Fix(AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings settings, in ReplicatedLimits limits,
         JuteWriter into, out ExceededLimit exceeded)
@@ -56,7 +56,10 @@ internal static class AclRules
         : bytes > limits.BytesPerAcl ? new("quorate.maxBytesPerAcl", limits.BytesPerAcl)
         : default;
 
-    /// <summary>Appends the entries that replace an entry. Returns their number; 0 means that the entry is invalid.</summary>
+    /// <summary>
+    /// Writes one ACL entry, expanding an <c>auth</c> entry into the client's identities. Returns the number of entries written; 0 means
+    /// that the entry is invalid.
+    /// </summary>
     private static int Store(in AclEntry entry, ReadOnlySpan<byte> identities, ReplicatedSettings settings, JuteWriter into)
     {
         if (entry.Scheme.SequenceEqual(Schemes.Auth))
@@ -93,7 +96,10 @@ internal static class AclRules
         return scheme.SequenceEqual(Schemes.X509) && (settings & ReplicatedSettings.X509) != 0 && DistinguishedName.IsValid(id);
     }
 
-    /// <summary>Whether an id has exactly one colon, not counting colons at its end. As in ZooKeeper, the hash is not checked.</summary>
+    /// <summary>
+    /// Whether a digest id has the form user:hash, with exactly one colon apart from trailing ones. As in ZooKeeper, the hash itself is not
+    /// validated.
+    /// </summary>
     private static bool IsDigest(ReadOnlySpan<byte> id)
     {
         id = id.TrimEnd((byte)':');
@@ -101,8 +107,8 @@ internal static class AclRules
     }
 
     /// <summary>
-    /// The entries already found in a list: a hash table of their offsets. Its key depends on the whole list, so that a client cannot
-    /// construct a list whose entries all collide.
+    /// A hash set that detects duplicate ACL entries, storing their offsets. The hash is seeded from the whole ACL, so that a client cannot
+    /// craft entries that all collide.
     /// </summary>
     private readonly ref struct Seen(ReadOnlySpan<byte> list, Span<int> table)
     {
@@ -111,7 +117,8 @@ internal static class AclRules
         private readonly ulong _key = Hash64.Bytes(list, 0x9E6C63D0876A9A35);
 
         /// <summary>
-        /// Adds an entry; returns false if there is an equal one already. Offset 0 is the position of the count, so it marks an empty slot.
+        /// Adds the ACL entry in the given byte range; returns false if it is a duplicate. A stored offset of 0 marks an empty slot,
+        /// because the ACL starts with its count and no entry can be there.
         /// </summary>
         public bool TryAdd(int offset, int end)
         {

@@ -22,18 +22,22 @@ internal static class BootstrapTerm
 
     /// <summary>
     /// How many terms ahead of the clock a restored or imported cluster starts: about an hour's worth. This allows for bursts of elections
-    /// in the original cluster, and for a clock that is behind that cluster's. It is added to the clock, so repeated restores do not
-    /// accumulate it.
+    /// in the original cluster, and for clock skew. The margin is added to the clock-derived term rather than the restored term, so it does
+    /// not accumulate over repeated restores.
     /// </summary>
     private const uint InitialStateLead = 1 << 11;
 
-    /// <summary>The zxid counter bits reserved for each millisecond. There are always fewer than 2^19 writes per millisecond.</summary>
+    /// <summary>
+    /// The initial zxid counter advances by 2^19 per millisecond of wall-clock time, faster than any server can use up zxids.
+    /// </summary>
     private const int CounterBits = 19;
 
-    /// <summary>The maximum time between the choice of the term and its first entry, in milliseconds.</summary>
+    /// <summary>
+    /// The longest plausible delay, in milliseconds, between deriving a term from the clock and appending its first entry.
+    /// </summary>
     private const long LongestElection = 600_000;
 
-    /// <summary>Chooses the initial term. The first election begins the next one.</summary>
+    /// <summary>Chooses the term that a new cluster is created with. Its first leader is elected in a later term.</summary>
     /// <param name="now">The wall clock.</param>
     /// <param name="least">The newest term in the data directory.</param>
     /// <param name="hasInitialState">Whether the ensemble starts with a restored or imported state.</param>
@@ -51,15 +55,15 @@ internal static class BootstrapTerm
     }
 
     /// <summary>
-    /// Chooses the initial zxid counter of the first term. A server can lose its data and start again within the two seconds of a term.
-    /// Then the milliseconds separate its zxids and session ids from those assigned before.
+    /// Derives the first term's initial zxid counter from the wall clock. A server that is wiped and restarted within two seconds can get
+    /// the same term again, so the counter must keep its zxids and session ids distinct from the earlier ones.
     /// </summary>
     /// <param name="term">The term, which is one more than the clock's because of the first election.</param>
     /// <param name="firstEntryAt">The time of the term's first entry.</param>
     public static uint FirstCounter(Term term, WallTime firstEntryAt)
     {
         var since = firstEntryAt.Milliseconds - OriginMilliseconds - (term.Value - 1L) * MillisecondsEach;
-        // A term that is much older than its first entry was not derived from the clock.
+        // If the term corresponds to a time long before its first entry, it was not derived from the clock, so start the counter at 0.
         return since > LongestElection ? 0 : (uint)Math.Clamp(since, 0, 2 * MillisecondsEach) << CounterBits;
     }
 

@@ -31,7 +31,10 @@ internal sealed class Changes
     /// <summary>The number of changes that have created a znode.</summary>
     public int CreatedCount { get; private set; }
 
-    /// <summary>The slots of the containers and TTL znodes that have lost their last child. Later changes may have freed them.</summary>
+    /// <summary>
+    /// The tree slots of the containers and TTL znodes that lost their last child. A later operation in the same entry may have deleted
+    /// such a znode, leaving its slot free.
+    /// </summary>
     public List<int> Emptied { get; } = [];
 
     public Zxid Zxid { get; set; }

@@ -8,17 +8,22 @@ internal enum CommandKind : byte
     /// <summary>Sets the replicated limits. Takes no zxid.</summary>
     Limits = 2,
     /// <summary>
-    /// Creates a session. Numbered per incarnation of its member, because there is no session yet
+    /// Creates a session. Since there is no session yet, its sequence number comes from the proposing member's incarnation
     /// (docs/design/proposals.md#member-proposals).
     /// </summary>
     CreateSession = 3,
-    /// <summary>Attaches a session to a connection. Numbered like <see cref="CreateSession"/>; takes no zxid.</summary>
+    /// <summary>
+    /// Attaches an existing session to a new connection. As for <see cref="CreateSession"/>, the sequence number is the proposing member's.
+    /// Takes no zxid.
+    /// </summary>
     Attach = 4,
-    /// <summary>Ends a session at its client's request; numbered by the session.</summary>
+    /// <summary>Closes a session at its client's request. It carries the session's next sequence number.</summary>
     CloseSession = 5,
     /// <summary>Ends a session that has expired; proposed by the leader.</summary>
     ExpireSession = 6,
-    /// <summary>A client's write, numbered by the session. The body is the unchanged request record.</summary>
+    /// <summary>
+    /// A client's write. It carries the session's next sequence number, and its body is the request as the client sent it.
+    /// </summary>
     Write = 7,
     /// <summary>
     /// Deletes an empty container or an expired TTL znode; proposed by the leader. The body is an <see cref="UnusedZnode"/>.
@@ -29,12 +34,12 @@ internal enum CommandKind : byte
     /// milliseconds. Takes no zxid.
     /// </summary>
     Silent = 9,
-    /// <summary>Ends the silence of a session in the log. Takes no zxid.</summary>
+    /// <summary>Records that a session marked by a <c>Silent</c> entry has been heard from again. Takes no zxid.</summary>
     Touched = 10,
     /// <summary>
-    /// Sets a membership that no client requested: the initial one, and the result of a change. It applies as soon as it is appended.
-    /// The machine keeps it for snapshots. After a takeover, the body of the first such entry is the digest of the imported state. Takes no
-    /// zxid.
+    /// Sets a membership on the leader's own initiative, such as the initial one or the one that ends joint consensus. It takes effect when
+    /// appended, and the state machine stores it for snapshots. After a takeover from ZooKeeper, the body of the first such entry is the
+    /// digest of the imported state. Takes no zxid unless its operation is Reconfig, as for autopilot changes.
     /// </summary>
     Membership = 11,
     /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design/takeover.md).</summary>
@@ -42,8 +47,8 @@ internal enum CommandKind : byte
     /// <summary>Permanently stops all changes to znodes and sessions, before an export. Takes no zxid.</summary>
     StopWrites = 13,
     /// <summary>
-    /// Records a silence as <see cref="Silent"/> does, and that the leader has postponed the expiry of the session once more
-    /// (docs/design/sessions.md#postponed-expiry). Takes no zxid.
+    /// Like <see cref="Silent"/>, but also counts one postponement of the session's expiry, so that the limit on postponements survives
+    /// leader changes (docs/design/sessions.md#postponed-expiry). Takes no zxid.
     /// </summary>
     Postponed = 14,
 }
@@ -67,7 +72,7 @@ internal enum ReplicatedSettings : ushort
     Reconfig = 8,
     /// <summary>Whether ACLs may have x509 entries, because the server has a secure port.</summary>
     X509 = 16,
-    /// <summary>Whether only the super user may write to the root with its initial ACL, and within /zookeeper.</summary>
+    /// <summary>Whether only the superuser may write within /zookeeper, and to the root while the root still has its initial ACL.</summary>
     ClosedRoot = 32,
     /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
     Sasl = 64,
@@ -75,7 +80,7 @@ internal enum ReplicatedSettings : ushort
     RollbackWindow = 128,
 }
 
-/// <summary>A run of a member: the id of its disk, and the number of its starts on that disk.</summary>
+/// <summary>Identifies one run of a member by its disk id and by how many times it has started on that disk.</summary>
 internal readonly record struct Incarnation(ulong DiskId, uint Starts);
 
 /// <summary>
@@ -93,9 +98,12 @@ internal readonly ref struct Command
     public ServerId Origin { get; init; }
     /// <summary>The session that sent the command, or that the command is about.</summary>
     public SessionId Session { get; init; }
-    /// <summary>The attachment of the session on which the command was sent.</summary>
+    /// <summary>Identifies which of the session's successive connections sent the command. The number grows with each reconnect.</summary>
     public uint Attachment { get; init; }
-    /// <summary>The sequence number within the attachment, or within the incarnation for a member's own proposals; starts at 1.</summary>
+    /// <summary>
+    /// The sequence number used to detect lost and duplicate commands, starting at 1. It counts per session attachment, or per member
+    /// incarnation for CreateSession and Attach.
+    /// </summary>
     public ulong Sequence { get; init; }
     /// <summary>
     /// The incarnation of the member that proposed the command, even on a client's behalf; default for the leader's own entries.

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.StateMachine;
 /// </remarks>
 internal static class CommandChecks
 {
-    /// <summary>Whether a command is complete and has what its kind needs.</summary>
+    /// <summary>Whether the bytes are a well-formed command of a known kind, with a valid body for that kind.</summary>
     public static bool CanApply(ReadOnlySpan<byte> bytes)
     {
         if (!CommandCodec.IsWhole(bytes))

@@ -45,7 +45,10 @@ internal static class CommandCodec
     public static void Stamp(Span<byte> bytes, ReplicatedSettings settings) =>
         BinaryPrimitives.WriteUInt16LittleEndian(bytes[2..], (ushort)settings);
 
-    /// <summary>Writes a command with a decision added to it. <paramref name="bytes"/> must have exactly the length of both.</summary>
+    /// <summary>
+    /// Copies an encoded command and appends the leader's reconfig decision. The length of <paramref name="bytes"/> must be the sum of
+    /// their lengths.
+    /// </summary>
     public static void AddDecision(Span<byte> bytes, ReadOnlySpan<byte> command, ReadOnlySpan<byte> decision)
     {
         command.CopyTo(bytes);
@@ -53,7 +56,7 @@ internal static class CommandCodec
         decision.CopyTo(bytes[command.Length..]);
     }
 
-    /// <summary>Copies a command without the leader's decision.</summary>
+    /// <summary>Returns a copy of an encoded command without the reconfig decision that a leader may have appended.</summary>
     public static byte[] WithoutDecision(ReadOnlySpan<byte> bytes)
     {
         var command = bytes[..^BinaryPrimitives.ReadInt32LittleEndian(bytes[44..])].ToArray();
@@ -68,13 +71,15 @@ internal static class CommandCodec
         BinaryPrimitives.WriteInt32LittleEndian(header[20..], 0);
     }
 
-    /// <summary>Whether bytes from another member have the layout of a command.</summary>
+    /// <summary>Whether the bytes hold a complete command header whose length fields are in bounds, so that <c>Read</c> is safe.</summary>
     public static bool IsWhole(ReadOnlySpan<byte> bytes) =>
         bytes.Length >= HeaderLength
         && (ulong)BinaryPrimitives.ReadUInt32LittleEndian(bytes[20..]) + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..])
             <= (ulong)(bytes.Length - HeaderLength);
 
-    /// <summary>Decodes a command written by <see cref="Write"/>. The bytes come from a record whose checksum was right.</summary>
+    /// <summary>
+    /// Decodes a command written by <see cref="Write"/>. It trusts the length fields, so the bytes must already be verified.
+    /// </summary>
     public static Command Read(ReadOnlySpan<byte> bytes)
     {
         var identities = BinaryPrimitives.ReadInt32LittleEndian(bytes[20..]);

@@ -23,7 +23,7 @@ internal sealed record CommandReport(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return null;   // the codec trusts the lengths in an entry
+            return null;   // CommandCodec.Read does not validate length fields, so it throws on malformed input
         }
     }
 

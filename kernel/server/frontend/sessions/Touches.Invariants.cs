@@ -11,7 +11,8 @@ internal sealed partial class Touches
         var pongs = CountAnswerable(_pongs, isPong: true) + CountAnswerable(_unrecorded, isPong: true);
         Invariant.Holds(pongs == connections.Sum(static it => it.Touch.IsRefused ? 0 : it.UnansweredPings));
 
-        // After a retry, the first round of a connection confirms all its syncs, so waiters can outlast their requests.
+        // A retry moves all postponed syncs of a connection into the round of the first one. The waiters of the other syncs can then
+        // outlast their requests, so the two counts need not be equal.
         var syncs = CountAnswerable(_syncs, isPong: false) + CountAnswerable(_unrecorded, isPong: false);
         Invariant.Holds(syncs > 0 || !HasUnconfirmedRequest(connections));
     }

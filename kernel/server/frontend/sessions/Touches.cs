@@ -2,7 +2,10 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The touches of sessions, and the pongs and syncs that wait until the leader has confirmed them.</summary>
+/// <summary>
+/// Records that clients were heard from (touches), and holds back the replies to their pings and syncs until the leader has confirmed the
+/// touch.
+/// </summary>
 /// <remarks>
 /// A pong advances the client's fence: it promises that the session lives for a full timeout from when the ping was sent. So a pong may be
 /// sent only after the leader has recorded the touch, and a quorum has confirmed its leadership since the ping arrived
@@ -16,14 +19,15 @@ namespace Quorate.Kernel.Frontend;
 /// <para>For the same reason, a touch does not count once the leader has proposed to close the session (docs/design.md#touches-at-append),
 /// or while a later leader could still see the session as silent (<see cref="Expiry.MaySeemSilent"/>). Its pong or sync is then held back
 /// and retried, without delaying other sessions.</para>
-/// <para>The planted bugs <c>PongsUnconfirmed</c> and <c>ClosingSessionTouched</c> show that the simulator checks these rules.</para>
+/// <para>The planted bugs <c>PongsUnconfirmed</c>, <c>ClosingSessionTouched</c> and <c>PongBeforeSilenceEnds</c> show that the simulator
+/// checks these rules.</para>
 /// </remarks>
 internal sealed partial class Touches(IProposer proposer, Machine machine, Expiry expiry, TouchReports reports)
 {
-    /// <summary>The round of a pong or sync whose touch is not recorded yet.</summary>
+    /// <summary>The placeholder round number of a pong or sync whose touch is not recorded yet. It is never confirmed.</summary>
     private const ulong Unrecorded = ulong.MaxValue;
 
-    private readonly Ring<Waiter> _pongs = new(int.MaxValue), _syncs = new(int.MaxValue);   // each in the order of rounds
+    private readonly Ring<Waiter> _pongs = new(int.MaxValue), _syncs = new(int.MaxValue);   // each sorted by confirmation round
     private readonly Ring<Waiter> _unrecorded = new(int.MaxValue);
     private ulong _confirmed, _confirmedForPongs;
     private int _rowBeforeApply = Sessions.None, _timeoutBeforeApply;
@@ -31,7 +35,10 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
     /// <summary>Whether pongs or syncs wait for <see cref="RetryUnrecorded"/>.</summary>
     public bool HasUnrecorded => _unrecorded.Count > 0;
 
-    /// <summary>Records a touch of an established session: on the leader immediately, on other members for the next report.</summary>
+    /// <summary>
+    /// Records that the client of an established session was heard from. The leader touches the session immediately; any other member
+    /// queues the touch for its next report to the leader.
+    /// </summary>
     public void Heard(Connection connection, ClockReading now)
     {
         if (!proposer.Leads)
@@ -44,7 +51,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
             connection.Touch.RequestRecorded();
     }
 
-    /// <summary>Touches the session of a connection that is not being read.</summary>
+    /// <summary>Keeps a session alive while the server is not reading from its connection, and so cannot see its pings.</summary>
     public void KeepAlive(Connection connection, ClockReading now)
     {
         if (connection.Row == Sessions.None)
@@ -59,12 +66,12 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
     }
 
     /// <summary>
-    /// Touches the session whose request this leader has appended to the log, in the same step, before expiry is checked again
-    /// (docs/design.md#touches-at-append). When the entry is applied, it also ends the session's silence in the log, so this touch never
-    /// needs a second entry.
+    /// Touches the session whose request this leader has just appended to the log, before expiry is checked again
+    /// (docs/design.md#touches-at-append). If the log records the session as silent, applying the request clears that record, so no
+    /// separate entry is needed to end the silence.
     /// </summary>
     /// <remarks>An attach needs the right password: a client that only knows the session id must not keep the session alive.</remarks>
-    /// <returns>Whether the entry ends such a silence. Then no other touch of the session counts before it is applied.</returns>
+    /// <returns>Whether the entry ends a logged silence. If so, no other touch of the session counts until the entry is applied.</returns>
     public bool Appended(in Command command, ClockReading now)
     {
         var isFromOwner = command.Kind is CommandKind.Write or CommandKind.CloseSession || IsAttachOfOwner(command);
@@ -78,7 +85,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         return endsSilence;
     }
 
-    /// <summary>Keeps the session of an appended attach alive until its entry is applied, if the password is right.</summary>
+    /// <summary>Keeps a reconnecting client's session alive until its attach entry is applied, if the password is correct.</summary>
     public void KeepAliveUntilAttached(in Command attach, LogIndex entry)
     {
         if (IsOwner(attach.Session, PasswordOf(attach)))
@@ -99,7 +106,10 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         return counts ? TouchReportResult.Touched : TouchReportResult.NotYet;
     }
 
-    /// <summary>Handles a change of leader: touches or reports the sessions of all waiting pongs and syncs again.</summary>
+    /// <summary>
+    /// Handles a leader change. The new leader has not seen earlier touches, so every session with a pending pong or sync is touched or
+    /// reported again.
+    /// </summary>
     public void LeaderChanged(ClockReading now)
     {
         PostponeUnless(connection =>
@@ -110,14 +120,19 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         RetryUnrecorded(now);
     }
 
-    /// <summary>Takes the pongs and syncs of sessions out of their rounds, because the leader has deferred their touches.</summary>
+    /// <summary>
+    /// Removes the pongs and syncs of the given sessions from their confirmation rounds and queues them for a retry, because the leader
+    /// could not record their touches yet.
+    /// </summary>
     public void Deferred(List<SessionId> sessions)
     {
         var deferred = new HashSet<SessionId>(sessions);
         PostponeUnless(connection => !deferred.Contains(connection.Session));
     }
 
-    /// <summary>Tries again to record the touches that did not count.</summary>
+    /// <summary>
+    /// Touches the session of each postponed pong or sync again, and assigns a confirmation round if the touch is now recorded.
+    /// </summary>
     public void RetryUnrecorded(ClockReading now)
     {
         for (var left = _unrecorded.Count; left > 0; left--)
@@ -132,7 +147,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         }
     }
 
-    /// <summary>Handles a forwarded command that waits for space in the log.</summary>
+    /// <summary>Called when a forwarded command must wait for log space. If it is an attach, keeps its session alive.</summary>
     public void Postponed(in Command command, ClockReading now)
     {
         if (command.Kind == CommandKind.Attach)
@@ -153,7 +168,10 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
             expiry.Opened(machine.Sessions.Find(session), session, now);
     }
 
-    /// <summary>Saves the row and the timeout of a session, if the entry that is applied next overwrites them.</summary>
+    /// <summary>
+    /// Saves a session's row and timeout before an attach, close or expiry overwrites them. They are needed afterwards to update the
+    /// session's expiry timer.
+    /// </summary>
     public void BeforeApply(in Command command)
     {
         if (command.Kind is not (CommandKind.Attach or CommandKind.CloseSession or CommandKind.ExpireSession))
@@ -162,7 +180,9 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         _timeoutBeforeApply = _rowBeforeApply == Sessions.None ? 0 : machine.Sessions[_rowBeforeApply].TimeoutMilliseconds;
     }
 
-    /// <summary>Updates the timer of the session that <see cref="BeforeApply"/> has saved, and that was attached again.</summary>
+    /// <summary>
+    /// Updates the expiry timer after an attach is applied, using the row and old timeout saved by <see cref="BeforeApply"/>.
+    /// </summary>
     public void Attached(ClockReading now)
     {
         ref readonly var session = ref machine.Sessions[_rowBeforeApply];
@@ -170,14 +190,14 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
             expiry.Attached(_rowBeforeApply, session.Id, _timeoutBeforeApply, session.TimeoutMilliseconds, now);
     }
 
-    /// <summary>Removes the timer of the session that <see cref="BeforeApply"/> has saved, and that has ended.</summary>
+    /// <summary>Removes the expiry timer of a closed or expired session, using the row saved by <see cref="BeforeApply"/>.</summary>
     public void Ended()
     {
         if (_rowBeforeApply != Sessions.None)
             expiry.Closed(_rowBeforeApply);
     }
 
-    /// <summary>Registers the pong of a ping.</summary>
+    /// <summary>Queues the reply to a ping until the touch is recorded and a quorum has confirmed the leader.</summary>
     public void RegisterPong(Connection connection, int bytes, Instant received)
     {
         Register(new(connection, Unrecorded, bytes, received));
@@ -191,14 +211,20 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
     /// <summary>Whether a round is confirmed.</summary>
     public bool IsConfirmed(ulong round) => round <= _confirmed;
 
-    /// <summary>Marks all rounds up to this one as confirmed, and the entries committed before them as applied.</summary>
+    /// <summary>
+    /// Releases the syncs and pongs of all rounds up to the given one. Call it once the round is confirmed and this member has applied the
+    /// entries committed before it.
+    /// </summary>
     public void Confirm(ulong round)
     {
         _confirmed = Math.Max(_confirmed, round);
         ConfirmPongs(round);
     }
 
-    /// <summary>Marks all rounds up to this one as confirmed. That suffices for pongs, which promise nothing about the tree.</summary>
+    /// <summary>
+    /// Releases the pongs of all confirmation rounds up to the given one. Unlike a sync, a pong promises nothing about the tree, so it need
+    /// not wait for entries to be applied.
+    /// </summary>
     public void ConfirmPongs(ulong round) => _confirmedForPongs = Math.Max(_confirmedForPongs, round);
 
     /// <summary>Takes the oldest pong or sync whose round is confirmed.</summary>
@@ -225,7 +251,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         return proposer.Leads ? expiry.DeadlineOf(connection.Row) : Instant.Never;
     }
 
-    /// <summary>Lists the sessions whose timers this member has, until the list is full.</summary>
+    /// <summary>Lists sessions with their expiry times until the listing is full. Only the leader has session timers to list.</summary>
     public void ListSessions(IAdminListing to)
     {
         if (!proposer.Leads)
@@ -261,8 +287,8 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
     }
 
     /// <summary>
-    /// Touches a session. If the log says that it is silent, the touch needs an entry that ends the silence
-    /// (docs/design.md#silence-in-the-log).
+    /// Touches a session on the leader, and returns whether that succeeded. If the log records the session as silent, first proposes an
+    /// entry that ends the silence (docs/design.md#silence-in-the-log).
     /// </summary>
     private bool Touch(int row, SessionId session, bool first, ClockReading now)
     {
@@ -271,7 +297,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         {
             if (!proposer.TryEndSilence(session))
             {
-                expiry.Touch(row, session, now);   // nothing is confirmed, but this leader knows that the client is alive
+                expiry.Touch(row, session, now);   // No pong may be sent yet, but the client is alive, so restart its expiry timer anyway.
                 return false;
             }
             expiry.ClearSilence(row);
@@ -279,7 +305,10 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         return first ? expiry.TryApplyGrantedTimeout(row, session, now) : expiry.Touch(row, session, now);
     }
 
-    /// <summary>Whether the last touch of a connection counts: it is recorded, or will be in the next report.</summary>
+    /// <summary>
+    /// Whether the connection's pongs and syncs may join a confirmation round: its last touch is recorded on this leader, or will be in
+    /// this member's next report to the leader.
+    /// </summary>
     private bool IsRecorded(Connection connection) =>
         !proposer.Leads || !(expiry.IsClosing(connection.Row) || expiry.MaySeemSilent(connection.Row, machine.AppliedIndex));
 
@@ -318,7 +347,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
         }
     }
 
-    /// <summary>Keeps a pong or sync whose touch must be recorded again, until that is possible.</summary>
+    /// <summary>Moves a pong or sync from its confirmation round to the retry queue, because its touch must be recorded again.</summary>
     private void Postpone(in Waiter waiter)
     {
         if (!waiter.IsPong)
@@ -330,7 +359,7 @@ internal sealed partial class Touches(IProposer proposer, Machine machine, Expir
 /// <summary>The leader's response to a reported touch.</summary>
 internal enum TouchReportResult : byte
 {
-    /// <summary>The touch is recorded. It counts when its report is confirmed.</summary>
+    /// <summary>The leader has recorded the touch. Pongs may rely on it once the report that carried it is confirmed.</summary>
     Touched,
     /// <summary>The session has ended, is being closed, or has moved to another member.</summary>
     Refused,

@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The state's digests at regular zxids. The hash command shows them, so that an operator can compare members.</summary>
+/// <summary>
+/// Recent digests of the replicated state, sampled at regular zxid intervals. The <c>hash</c> admin command shows them, so that an operator
+/// can compare members.
+/// </summary>
 internal sealed class DigestLog
 {
     /// <summary>A digest is kept where the zxid's counter is a multiple of this, so that all members keep the same ones.</summary>
@@ -15,7 +18,7 @@ internal sealed class DigestLog
     /// <summary>The digest at a position, counted from the oldest.</summary>
     public (Zxid Zxid, Digest Digest) this[int position] => _log[position];
 
-    /// <summary>Records the digest after a transaction if it is to be kept.</summary>
+    /// <summary>Records the state digest after a transaction, if the zxid's counter is a multiple of <c>Interval</c>.</summary>
     public void Applied(Zxid zxid, Digest digest)
     {
         if (zxid.Counter % Interval != 0)

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Frontend;
 
 internal sealed partial class Latencies
 {
-    /// <summary>Recomputes the counts from the buckets, of which there are more than a thousand.</summary>
+    /// <summary>Checks the cached counts against the histogram buckets. This is slow: it scans more than a thousand buckets.</summary>
     public void CheckInvariants()
     {
         Invariant.Holds(Total(_current) == _currentCount && Total(_previous) == _previousCount);

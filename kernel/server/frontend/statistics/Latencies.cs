@@ -49,7 +49,7 @@ internal sealed partial class Latencies
         _currentCount++;
     }
 
-    /// <summary>Starts a new window. The values of the previous window no longer count for percentiles.</summary>
+    /// <summary>Starts a new time window for percentiles, and discards the older of the two existing windows.</summary>
     public void Rotate()
     {
         (_current, _previous) = (_previous, _current);
@@ -72,7 +72,7 @@ internal sealed partial class Latencies
         return TimeSpan.FromMicroseconds(Math.Min(LastOf(bucket), _max));
     }
 
-    /// <summary>Creates a summary for publication.</summary>
+    /// <summary>Returns the count, sum, extremes and percentiles as an immutable value for monitoring.</summary>
     public LatencySummary Summary() => new(
         Count, TimeSpan.FromMicroseconds(Sum), Min, Max,
         Percentile(500), Percentile(900), Percentile(950), Percentile(990), Percentile(999));

@@ -33,15 +33,15 @@ internal sealed class ServerStatistics
     public readonly Latencies SnapshotTimes = new();
     public readonly Latencies Elections = new();
 
-    /// <summary>Percentiles cover between one and two of these windows.</summary>
+    /// <summary>The length of a histogram window. Latency percentiles cover the current window and the previous one.</summary>
     private static readonly TimeSpan LatencyWindow = TimeSpan.FromMinutes(2);
 
     private long _window;
 
-    /// <summary>The last report of the host's admission gate.</summary>
+    /// <summary>The latest counters from the host's admission control for new connections.</summary>
     public AdmissionReport Admission { get; private set; }
 
-    /// <summary>Adds what the gate has counted since its last report.</summary>
+    /// <summary>Adds the abandoned and timed-out connections that the host has counted since its previous admission report.</summary>
     public void Count(in AdmissionReport report)
     {
         ConnectionsAbandoned += report.Abandoned - Admission.Abandoned;
@@ -49,7 +49,10 @@ internal sealed class ServerStatistics
         Admission = report;
     }
 
-    /// <summary>Drops old latencies from the percentiles. It needs no deadline, because a step precedes each query.</summary>
+    /// <summary>
+    /// Drops old latencies from the percentiles. No timer is needed: the server runs a step, and so this method, before each query of the
+    /// statistics.
+    /// </summary>
     public void Tick(Instant now)
     {
         var window = now.Ticks / LatencyWindow.Ticks;

@@ -47,10 +47,10 @@ internal sealed class WatchRegistry(WatchTable table, Connections connections, M
         return !machine.Access.Allows(tree.Acls, tree.AclOf(slot), Permissions.Read, connection.Identities, settings.SkipAcl);
     }
 
-    /// <summary>Lists every watch on data with its session, until the list is full.</summary>
+    /// <summary>Lists every data watch with its session, until the listing is full.</summary>
     /// <remarks>
-    /// The connections with the most watches come first, so that a truncated list still shows a leak. A connection that has filled half the
-    /// listing moves behind all others.
+    /// The connections with the most watches come first, so that a truncated listing still reveals a watch leak. Once a connection has
+    /// filled half the listing, its remaining watches are listed after those of all other connections.
     /// </remarks>
     public void ListData(IAdminListing to)
     {
@@ -73,6 +73,7 @@ internal sealed class WatchRegistry(WatchTable table, Connections connections, M
             if (watch != WatchTable.None)
                 watchers.Enqueue(watch, 0);
         }
-        to.LeaveOut(to.IsFull ? left : 0);   // some may belong to closed connections
+        // If the listing is not full, the unlisted watches belong to closed connections and are not reported as omitted.
+        to.LeaveOut(to.IsFull ? left : 0);
     }
 }

@@ -13,12 +13,17 @@ namespace Quorate.Kernel.Frontend;
 /// </remarks>
 internal sealed class WatchReplay(WatchRegistry watches, Connections connections, Machine machine, ClientBudget budget)
 {
-    /// <summary>The maximum ratio of event bytes to request bytes: an empty path takes 4 bytes, and its event 32.</summary>
+    /// <summary>
+    /// The most bytes of events that one byte of a setWatches request can cause. The worst case is an empty path, which takes 4 bytes in
+    /// the request and 32 as an event.
+    /// </summary>
     public const int EventBytesPerByte = 8;
 
     private static readonly Zxid NoZxid = new(-1);
 
-    /// <summary>Sends the missed events and sets the other watches, list by list in field order.</summary>
+    /// <summary>
+    /// For each watch in a setWatches request, in order, either sends the event that the client missed or sets the watch again.
+    /// </summary>
     public ErrorCode Replay(Connection connection, OpCode op, ReadOnlySpan<byte> record, Effects effects)
     {
         var reader = new JuteReader(record);

@@ -66,7 +66,9 @@ internal sealed class WatchRequests(
         return found != WatchKinds.None ? ErrorCode.Ok : ErrorCode.NoWatcher;
     }
 
-    /// <summary>Converts a watcher type of the protocol as ZooKeeper 3.9 does: 1 and 2 are the one-shot kinds only.</summary>
+    /// <summary>
+    /// Converts the wire protocol's watcher type. As in ZooKeeper 3.9, types 1 (children) and 2 (data) do not match persistent watches.
+    /// </summary>
     private static WatchKinds? KindsOf(int type) => type switch
     {
         1 => WatchKinds.Child,

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that show the server to operators, and carry out their requests.</summary>
+/// <summary>Creates and holds the components that report the server's status and execute operator commands.</summary>
 internal sealed class AdminParts
 {
     public AdminParts(

@@ -103,7 +103,9 @@ internal sealed class AdminView(
     /// <inheritdoc/>
     public long TraceMask { get; set; } = 306;
 
-    /// <summary>Whether this server is the only member, and has no server lines by which others could join it.</summary>
+    /// <summary>
+    /// Whether this server is the only member, and its configuration has no <c>server.N</c> lines that would let others join.
+    /// </summary>
     private bool IsStandalone => _raft.IsAlone && context.Settings.Ensemble.Count == 0;
 
     /// <summary>Begins to count the uptime.</summary>

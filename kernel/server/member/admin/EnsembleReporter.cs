@@ -3,10 +3,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Reports on the ensemble for operators. The members describe themselves when they are asked.</summary>
+/// <summary>Builds the cluster status report for operators by querying each member for its state.</summary>
 /// <remarks>
-/// A query has no body. A response has a header of fixed fields, then the mode and two lists of ids, each after its length (1 byte), and
-/// then the report of the host.
+/// A query has no body. A response consists of a fixed-size header; the member's mode, the ids of its disconnected peers and the ids of its
+/// lagging followers, each with a 1-byte length prefix; and the host's description of its machine.
 /// </remarks>
 internal sealed class EnsembleReporter(ServerContext context, AdminView admin, NonMembers nonMembers, Bootstrap bootstrap)
 {
@@ -29,10 +29,12 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         HostReport = _hostReport,
     };
 
-    /// <summary>Stores the host's description of its machine, unless it is too large.</summary>
+    /// <summary>Stores the host process's description of its machine for status responses. An oversized description is discarded.</summary>
     public void DescribeHost(ReadOnlySpan<byte> report) => _hostReport = report.Length <= HostReportBytesMax ? report.ToArray() : [];
 
-    /// <summary>Discards a server's last response, since the server may have restarted with another release.</summary>
+    /// <summary>
+    /// Discards a peer's cached status when its link changes, since the peer may have restarted with a different release.
+    /// </summary>
     public void LinkChanged(ServerId peer) => _responses[peer.Value] = null;
 
     /// <summary>Asks the connected members for their state.</summary>
@@ -68,7 +70,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         context.Links.Send(to, PeerKind.State, body, effects);
     }
 
-    /// <summary>Processes the state of another member.</summary>
+    /// <summary>Parses and caches another member's response to a status query.</summary>
     public void ResponseReceived(ServerId from, ReadOnlySpan<byte> body)
     {
         if (body.Length < HeaderBytes)
@@ -180,7 +182,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         : member.State is not { } state ? "did not respond. Check its log."
         : state.NewestFormat < format ? $"supports only format version {state.NewestFormat}. Restart it with the new release."
         : state.Mode is "" or "read-only" ? "has no leader or is catching up. Wait until it is serving clients."
-        // This member may be behind, and not know a member that was added.
+        // If the member lists differ, this server may be lagging and unaware of a new member, whose release it has not checked.
         : state.MembersHash != BootstrapAgreement.IdOf(_raft.Membership) ? "has a different member list. Wait for the change to complete."
         : null;
 

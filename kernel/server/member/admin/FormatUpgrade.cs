@@ -3,12 +3,12 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The change to a newer format version. An operator commits it on any member, and the others learn it from the frames of that member
-/// (docs/design/storage.md#format-versions).
+/// Upgrades the cluster's disk and wire format version. An operator finalizes (commits) the upgrade on any one member, and the others adopt
+/// the new version when they see it in a peer frame (docs/design/storage.md#format-versions).
 /// </summary>
 internal sealed class FormatUpgrade(Raft raft, HardState hardState, ITrace trace, Lifecycle lifecycle, EnsembleReporter reporter)
 {
-    /// <summary>Changes to the newest version, if the last responses of all members allow it.</summary>
+    /// <summary>Switches to the newest format version, if the latest status responses show that every member is ready for it.</summary>
     public void Commit(Effects effects)
     {
         if (!lifecycle.IsRecovered)
@@ -17,7 +17,8 @@ internal sealed class FormatUpgrade(Raft raft, HardState hardState, ITrace trace
         if (report.UpgradeObstacles.Count > 0 || report.NewestFormat <= raft.Identity.Format)
             return;
         Adopt(report.NewestFormat, effects);
-        reporter.Ask(effects);   // any frame tells the others, but an idle member may send none
+        // Every frame announces the new version. Send a query now, because an idle member might otherwise send nothing.
+        reporter.Ask(effects);
     }
 
     /// <summary>Adopts the format version of a frame from this cluster, if it is newer. Call this before processing the frame.</summary>

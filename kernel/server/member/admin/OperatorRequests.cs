@@ -9,7 +9,7 @@ internal sealed class OperatorRequests(
 {
     private readonly Raft _raft = context.Raft;
 
-    /// <summary>Handles a request. Most requests for the leader have no effect on other members.</summary>
+    /// <summary>Executes an operator request. On a follower, a leader-only request is either forwarded to the leader or ignored.</summary>
     public void Handle(OperatorRequest request, ReadOnlySpan<byte> bytes, Effects effects)
     {
         switch (request)

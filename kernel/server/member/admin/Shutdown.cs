@@ -9,22 +9,24 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
     private bool _hasLastSnapshot;
 
     /// <summary>
-    /// The last entry to apply before the end. A standalone server applies its whole log. A member of an ensemble applies only committed
-    /// entries, because the others may replace the rest. So does a follower that has just become the only member: it would have to wait for
-    /// its election.
+    /// The last entry to apply before shutting down. A standalone server applies its whole log. A cluster member applies only committed
+    /// entries, because a later leader may overwrite the rest. The same goes for a follower that has just become the only member, since it
+    /// cannot commit anything until it has elected itself.
     /// </summary>
     private LogIndex LastToApply => _raft.IsAlone && _raft.Role != Role.Follower ? _raft.Log.Last : _raft.Committed;
 
     /// <summary>
-    /// Whether the journal is complete enough to stop. A standalone server flushes everything. The journal of a member of an ensemble may
-    /// never be idle, because the others keep writing, so it flushes what it has acknowledged.
+    /// Whether enough of the journal is flushed to shut down. A standalone server waits until the journal is idle. In a cluster, new
+    /// entries may keep arriving, so a member waits only for the entries that it has acknowledged.
     /// </summary>
     private bool IsJournalDone => _raft.IsAlone ? context.Journal.Idle : !HasAcknowledgedUnflushed;
 
-    /// <summary>Whether the journal lags behind the acknowledgements. Only forceSync=no allows that.</summary>
+    /// <summary>Whether this member has acknowledged entries that are not yet flushed, which is possible only with forceSync=no.</summary>
     private bool HasAcknowledgedUnflushed => lifecycle.IsActive && context.Journal.FlushedIndex < _raft.FlushedIndex;
 
-    /// <summary>Begins to stop. A member that serves no clients only flushes what it has acknowledged.</summary>
+    /// <summary>
+    /// Starts a graceful shutdown. A member that is not serving clients stops as soon as its acknowledged entries are flushed.
+    /// </summary>
     public void Begin()
     {
         if (lifecycle.State is ServerState.Stopping)
@@ -37,11 +39,11 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
         }
         lifecycle.BeginStopping();
         if (_raft.IsEstablishedLeader && !_raft.IsAlone)
-            _raft.Transfer(context.Now);   // elects a successor before the other members miss this leader
+            _raft.Transfer(context.Now);   // hand over leadership, so that the cluster need not wait for an election timeout
         context.Trace.Log(LogSeverity.Detail, 0, "Stopping: finishing in-flight requests.");
     }
 
-    /// <summary>Stops when everything outstanding is complete.</summary>
+    /// <summary>Continues a graceful shutdown, and stops the server once pending requests and disk writes have finished.</summary>
     public void Advance(Effects effects)
     {
         if (_raft.IsStopping && lifecycle.ProcessesRequests)
@@ -53,7 +55,8 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
             if (_raft.Applied < LastToApply || context.Front.Pipeline.ReadyReads > 0 || context.Front.Pipeline.AnyReadWaits)
                 return;
             _hasLastSnapshot = true;
-            // A joiner takes no final snapshot: after restarting from one, it could not rule out that it had been added and removed.
+            // A server that is still waiting to join takes no final snapshot. After restarting from a snapshot that does not list it as a
+            // member, it could not tell whether it was never added, or added and then removed.
             if (lifecycle.Standing is Standing.Member)
                 checkpointer.RequestLast();
             context.Front.CloseAll(effects);

@@ -4,7 +4,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Applies committed entries to the machine, and passes the results to the parts that wait for them.</summary>
+/// <summary>Applies committed entries to the state machine, and passes the results to the components that wait for them.</summary>
 internal sealed class Applier(
     ServerContext context, ProposalForwarder forwarder, Checkpointer checkpointer, NonMembers nonMembers, DivergenceCheck divergence,
     LeaderHousekeeping housekeeping, IncarnationCheck incarnation, ServingRules servingRules)
@@ -20,7 +20,10 @@ internal sealed class Applier(
     private long _workInBatch;
     private bool _waitsForSnapshot;
 
-    /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
+    /// <summary>
+    /// Whether applying is paused because the next committed entry must wait for earlier reads of the same session
+    /// (docs/design.md#reads-before-later-writes).
+    /// </summary>
     public bool HasBlockedEntries { get; private set; }
 
     /// <summary>Whether committed entries are left for the next batch.</summary>
@@ -92,8 +95,14 @@ internal sealed class Applier(
         Invariant.Holds(context.Machine.AppliedIndex == _raft.Applied);
     }
 
-    /// <summary>Applies an entry of the journal during recovery. No client waits for its result, but the audit log may lack it.</summary>
-    /// <returns>False if the entry rejects the imported state. It stays unapplied, and is handled after recovery.</returns>
+    /// <summary>
+    /// Replays a journal entry during recovery. No client waits for the result, but it is passed to the audit trail, in case the server
+    /// stopped before writing the audit record.
+    /// </summary>
+    /// <returns>
+    /// False if the entry shows that this member's ZooKeeper import differs from the cluster's. The entry then stays unapplied, and is
+    /// handled after recovery.
+    /// </returns>
     public bool TryApplyRecovered(in Entry entry, ulong diskId)
     {
         var command = CommandCodec.Read(entry.Body);

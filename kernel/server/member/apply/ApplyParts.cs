@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that apply committed entries, compare the results, and act when this member cannot apply.</summary>
+/// <summary>Creates and holds the components that apply committed entries, detect diverged replicas, and handle apply stalls.</summary>
 internal sealed class ApplyParts
 {
     public ApplyParts(
@@ -26,7 +26,7 @@ internal sealed class ApplyParts
 
     public StalledLeader StalledLeader { get; }
 
-    /// <summary>Applies committed entries. A leader that cannot apply them looks for a successor.</summary>
+    /// <summary>Applies committed entries. If a stalled snapshot blocks this on the leader, tries to transfer leadership.</summary>
     public void Advance(Effects effects)
     {
         Applier.Apply(effects);

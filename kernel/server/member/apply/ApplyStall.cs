@@ -3,7 +3,7 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Detects that this member cannot apply committed entries, because they wait for a snapshot whose disk hangs
+/// Detects when applying committed entries is blocked by a snapshot whose disk writes hang
 /// (docs/design/consensus.md#leaders-that-cannot-apply).
 /// </summary>
 internal sealed class ApplyStall(ServerContext context)

@@ -3,15 +3,18 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Shows a stalled leader that this follower could take part in an election and serve under another leader. The follower writes its
-/// superblock again, as it must for a vote (docs/design/consensus.md#leaders-that-cannot-apply).
+/// Tests this follower's disk on behalf of a stalled leader that is considering a leadership transfer. The follower rewrites its
+/// superblock, as a vote would require, and replies only if it could vote and serve under a new leader
+/// (docs/design/consensus.md#leaders-that-cannot-apply).
 /// </summary>
 internal sealed class DiskProbe(Raft raft, HardState hardState, LinkTable links, InputClock clock, ApplyStall stall)
 {
     private readonly byte[] _round = new byte[sizeof(ulong)];
     private ServerId _leader;
 
-    /// <summary>Processes the query of the leader. Its body is the number of the leader's round.</summary>
+    /// <summary>
+    /// Starts a test write of the superblock for the leader's disk query, and saves the round number to echo in the reply.
+    /// </summary>
     public void QueryReceived(ServerId leader, ReadOnlySpan<byte> round, Effects effects)
     {
         if (round.Length != _round.Length)
@@ -22,7 +25,10 @@ internal sealed class DiskProbe(Raft raft, HardState hardState, LinkTable links,
             hardState.Write(HardStateChange.Probe, hardState.State, effects);
     }
 
-    /// <summary>Responds to the newest query when the superblock is durable, and neither the snapshot nor the journal is stalled.</summary>
+    /// <summary>
+    /// Replies to the leader's latest disk query once the test write is durable, provided that neither snapshot nor journal writes are
+    /// stalled.
+    /// </summary>
     public void Advance(Effects effects)
     {
         if (!hardState.IsWritten(HardStateChange.Probe) || !hardState.IsDurable(HardStateChange.Probe))

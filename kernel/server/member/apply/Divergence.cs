@@ -3,9 +3,9 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Leader only: finds members whose state differs from the leader's, and decides which side has to stop
-/// (docs/design/consensus.md#contradicting-members). Members that have applied the same entries must have the same state. If they differ, a
-/// memory, a disk or this code is faulty, and two members cannot tell which.
+/// Leader only: finds members whose state differs from the leader's, and decides which of the two must stop
+/// (docs/design/consensus.md#contradicting-members). Members that have applied the same entries must have the same state. A difference
+/// means faulty memory, a faulty disk or a bug, and only a majority can tell which member is wrong.
 /// </summary>
 /// <remarks>
 /// Members compare their state digests at the same index. Equal states at one index imply equal states at all earlier ones. No member stops
@@ -15,14 +15,15 @@ internal sealed class Divergence
 {
     private const int DifferingMax = 256;
 
-    private readonly LogIndex[] _lastEqual = new LogIndex[byte.MaxValue + 1];    // the newest index at which a member's state was the same
-    // the first index after that at which it differed; 0 if there is none
+    // By member id: the latest log index at which the member's digest matched the leader's.
+    private readonly LogIndex[] _lastEqual = new LogIndex[byte.MaxValue + 1];
+    // By member id: the log index of the first digest mismatch since the last match; 0 if there is none.
     private readonly LogIndex[] _firstDifferent = new LogIndex[byte.MaxValue + 1];
-    // the newest comparisons in which a member's state differed, oldest first
+    // The most recent digests that differed from the leader's, oldest first.
     private readonly List<(ServerId Member, LogIndex Index, Digest Digest)> _differing = [];
     private Term _term;
 
-    /// <summary>Records a comparison of a member's state with the leader's after an entry.</summary>
+    /// <summary>Records whether a member's state digest matches the leader's at the given log index.</summary>
     public void Compared(ServerId member, Term term, LogIndex index, Digest leaders, Digest members)
     {
         if (term != _term)
@@ -41,7 +42,9 @@ internal sealed class Divergence
             _differing.RemoveAt(0);
     }
 
-    /// <summary>Decides which side has to stop because a member's state differs from the leader's.</summary>
+    /// <summary>
+    /// After a digest mismatch, determines whether the given member or the leader disagrees with the majority and must stop.
+    /// </summary>
     public DivergedSide FindDiverged(ServerId member, ServerId leader, Membership membership)
     {
         var majority = Quorum.Majority(membership.Voters.Count);
@@ -70,13 +73,13 @@ internal sealed class Divergence
     }
 }
 
-/// <summary>The side whose state a majority contradicts.</summary>
+/// <summary>Which of two servers with different state digests disagrees with the majority.</summary>
 internal enum DivergedSide : byte
 {
-    /// <summary>Not known yet.</summary>
+    /// <summary>No majority has agreed on a digest yet.</summary>
     Unknown,
-    /// <summary>The other member.</summary>
+    /// <summary>The member that was compared with the leader has diverged.</summary>
     Member,
-    /// <summary>The leader itself.</summary>
+    /// <summary>The leader has diverged.</summary>
     Leader,
 }

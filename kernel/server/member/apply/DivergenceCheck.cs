@@ -6,8 +6,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Comparison of this member's state with that of the others: after the same entry, all members have the same digest. The side that a
-/// majority contradicts stops (docs/design/consensus.md#contradicting-members).
+/// Detects diverged replicas by comparing state digests, which must be equal on all members after the same entry. A member whose digest
+/// differs from the majority's is stopped (docs/design/consensus.md#contradicting-members).
 /// </summary>
 internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle)
 {
@@ -15,13 +15,13 @@ internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle
     private readonly Divergence _divergence = new();
     private readonly List<(ServerId Peer, LogIndex Index)> _diverged = [];
 
-    /// <summary>The newest sampled entry and its digest.</summary>
+    /// <summary>The most recently sampled state digest, with the log index at which it was taken.</summary>
     public (LogIndex Applied, Digest Digest) Newest => _digests.Newest;
 
     /// <summary>The digests that the four-letter word <c>hash</c> lists.</summary>
     public DigestLog Log { get; } = new();
 
-    /// <summary>Returns the digest after an entry; null if it is not kept.</summary>
+    /// <summary>Returns the state digest as of the given log index; null if it was not sampled or is no longer kept.</summary>
     public Digest? After(LogIndex index) => _digests.TryFind(index, out var digest) ? digest : null;
 
     /// <summary>Records the digest after an applied entry, if the entry is sampled.</summary>
@@ -31,12 +31,13 @@ internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle
     {
         if (zxid != Zxid.Zero && zxid.Counter % DigestLog.Interval == 0)
             Log.Applied(zxid, context.Machine.Digest);
-        // Before the first membership, imported states may still differ (docs/design/takeover.md#imports-that-differ).
+        // Record no digests until the first membership entry is applied. Before that, the states that members imported from ZooKeeper may
+        // legitimately differ (docs/design/takeover.md#imports-that-differ).
         if (DigestRing.IsSampled(index) && context.Machine.HasMembership)
             _digests.Record(index, context.Machine.Digest);
     }
 
-    /// <summary>Compares the digest that another member has after an entry.</summary>
+    /// <summary>Compares a peer's state digest with this member's at the same log index, and records any mismatch.</summary>
     public void Compare(ServerId peer, LogIndex index, Digest digest)
     {
         if (!_digests.TryFind(index, out var own))
@@ -46,7 +47,7 @@ internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle
             _diverged.Add((peer, index));
     }
 
-    /// <summary>Logs the differences, and stops the side that contradicts a majority: this leader or another member.</summary>
+    /// <summary>Logs each digest mismatch, and stops whichever server disagrees with the majority: this leader or the peer.</summary>
     public void StopDivergedSide(Effects effects)
     {
         if (_diverged.Count == 0)

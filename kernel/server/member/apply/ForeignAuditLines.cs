@@ -9,8 +9,9 @@ namespace Quorate.Kernel.Members;
 /// </summary>
 internal sealed class ForeignAuditLines(ServerId self, Raft raft, LinkTable links, ITrace trace)
 {
-    private readonly (long Count, Zxid First, Zxid Last)[] _linesDue = new (long, Zxid, Zxid)[byte.MaxValue + 1];   // by member
-    private readonly List<ServerId> _members = [];   // the members from which lines are due
+    // The audit records that each member is expected to have written, by member id.
+    private readonly (long Count, Zxid First, Zxid Last)[] _linesDue = new (long, Zxid, Zxid)[byte.MaxValue + 1];
+    private readonly List<ServerId> _members = [];   // the members with a nonzero count in _linesDue
 
     /// <summary>Counts an applied command if it is a successful write that another member proposed.</summary>
     public void Applied(in Command command, in Outcome outcome, Changes changes)

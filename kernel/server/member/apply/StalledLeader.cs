@@ -3,8 +3,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Transfers the leadership of a member that cannot apply, if other members could do better
-/// (docs/design/consensus.md#leaders-that-cannot-apply).
+/// Transfers leadership away from a leader that cannot apply entries because its snapshot disk hangs, provided that other voters have
+/// working disks (docs/design/consensus.md#leaders-that-cannot-apply).
 /// </summary>
 /// <remarks>
 /// A failed transfer can leave the cluster leaderless, which stops all pongs. So the leader first asks the voters for a
@@ -12,17 +12,18 @@ namespace Quorate.Kernel.Members;
 /// </remarks>
 internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable links, InputClock clock, ApplyStall stall)
 {
-    private readonly List<ServerId> _working = [];   // the voters that have responded to the present round
+    private readonly List<ServerId> _working = [];   // the voters that have passed the disk probe in the current round
     private ulong _round;
-    private Instant _askAt = Instant.Never;          // never while no round has begun
+    private Instant _askAt = Instant.Never;          // when to send the next disk query; Never if no probe round is active
     private bool _isSecondRound;
 
     private bool IsStalled =>
         raft.Role == Role.Leader && !raft.IsTransferring && clock.Now.Instant >= stall.Since + settings.HeartbeatInterval;
 
     /// <summary>
-    /// Whether a transfer is worth its risk. The leader does not count itself, since its superblock shares the disk of its snapshots. A
-    /// leader that has stopped its pongs has nothing to lose, and one working voter may reach others that the leader does not hear.
+    /// Whether enough voters passed the disk probe to risk a leadership transfer. Normally that takes a majority without this leader, which
+    /// may be unable to persist a vote on its stalled disk. Once the leader has stopped answering pings, a failed transfer costs nothing,
+    /// so one voter is enough: it may reach voters that this leader cannot.
     /// </summary>
     private bool OthersCouldDoBetter
     {
@@ -35,7 +36,9 @@ internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable link
         }
     }
 
-    /// <summary>Asks the voters while this leader is stalled, and transfers the leadership after the second round.</summary>
+    /// <summary>
+    /// Probes the voters' disks while this leader is stalled, and transfers leadership after two successful probe rounds.
+    /// </summary>
     public void Advance(Effects effects)
     {
         if (!IsStalled)
@@ -53,7 +56,7 @@ internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable link
             Ask(effects);
     }
 
-    /// <summary>Processes the response of a member to a query of this term.</summary>
+    /// <summary>Records that a voter passed the disk probe, if its response belongs to the current round.</summary>
     public void ResponseReceived(ServerId from, in PeerMessage message)
     {
         var isOfPresentRound = BinaryPrimitives.TryReadUInt64LittleEndian(message.Body, out var round) && round == _round;
@@ -70,7 +73,7 @@ internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable link
         _working.Clear();
     }
 
-    /// <summary>Sends the query of the present round, again after each election timeout, since frames can be lost.</summary>
+    /// <summary>Sends the disk query to all other voters. It is repeated after each election timeout, since frames can be lost.</summary>
     private void Ask(Effects effects)
     {
         _askAt = clock.Now.Instant + settings.ElectionTimeout;
@@ -84,6 +87,6 @@ internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable link
     private void Transfer()
     {
         raft.Transfer(clock.Now, _working.Contains);
-        _askAt = Instant.Never;   // if no voter becomes the leader, both rounds begin again
+        _askAt = Instant.Never;   // if the transfer fails, start over with the first probe round
     }
 }

@@ -25,21 +25,24 @@ internal sealed class Autopilot(
 
     public Instant Deadline => IsActive ? _surveyEnd : Instant.Never;
 
-    /// <summary>Whether a change waits for its confirmation.</summary>
+    /// <summary>Whether a membership change is planned, and waits for the servers to confirm it by flushing the barrier entry.</summary>
     public bool HasPlan => _planned is not null;
 
-    /// <summary>The members whose addresses differ in the majority's members file. The autopilot only warns about them.</summary>
+    /// <summary>
+    /// The members whose current addresses differ from those in the members file that a majority agrees on. The autopilot never changes
+    /// addresses, and only logs a warning.
+    /// </summary>
     public IReadOnlyList<Member> Moved { get; private set; } = [];
 
     private bool IsActive => context.Settings.Autopilot && _raft.IsEstablishedLeader && lifecycle.IsServing;
 
     /// <summary>
-    /// Whether a change has just completed. The next one is planned immediately, because a future voter already serves clients while it
-    /// waits for its promotion.
+    /// Whether the autopilot's last membership change has just completed. The next one is then planned immediately, because a server that
+    /// was added as an observer already serves clients and should be promoted to voter soon.
     /// </summary>
     private bool HasCompletedChange => _hasBegunChange && reconfigurer.IsIdle;
 
-    /// <summary>Continues the survey and the change. Call it once in each batch.</summary>
+    /// <summary>Polls the servers, plans the next membership change, and starts it once it is confirmed. Call once per batch.</summary>
     public void Advance(Effects effects)
     {
         if (!IsActive)
@@ -57,7 +60,7 @@ internal sealed class Autopilot(
         else if (_planned is not null && reconfigurer.IsIdle && _planned == _rules.Plan(HasConfirmed))
             Begin(_planned);
 
-        // The leader must reach the servers that the majority wants, whatever its own file says.
+        // Connect to the servers in the members file that a majority agrees on, even if this leader's own copy differs.
         contacts.Want(_agreed ?? survey.Wanted);
     }
 
@@ -72,12 +75,15 @@ internal sealed class Autopilot(
     private void BeginSurvey(Effects effects)
     {
         _surveyTerm = _raft.Term;
-        // Voters that need longer could not commit a change before this leader steps down for lack of progress.
+        // Allow one stall timeout for responses. Slower voters could not commit a membership change before this leader steps down for lack
+        // of progress.
         _surveyEnd = context.Now.Instant + _raft.StallTimeout;
         survey.Begin(effects);
     }
 
-    /// <summary>Gives up a plan that was not confirmed in time, and makes the next one.</summary>
+    /// <summary>
+    /// Ends a survey: discards any plan that was not confirmed in time, and plans a membership change from the responses.
+    /// </summary>
     private void Evaluate()
     {
         _planned = null;

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The autopilot, and the parts that tell it about other servers.</summary>
+/// <summary>Creates and holds the autopilot and the components that collect its information about other servers.</summary>
 internal sealed class AutopilotParts
 {
     public AutopilotParts(ServerContext context, Lifecycle lifecycle, MembershipParts membership)

@@ -2,9 +2,9 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>A change that the autopilot wants to make.</summary>
-/// <param name="Next">The membership after it.</param>
-/// <param name="Replaced">The member whose new disk it accepts; default if it changes members or roles.</param>
+/// <summary>A membership change that the autopilot intends to make.</summary>
+/// <param name="Next">The membership after the change.</param>
+/// <param name="Replaced">The member whose new disk is accepted; default if the change is not a disk replacement.</param>
 internal sealed record PlannedChange(Membership Next, ServerId Replaced = default);
 
 /// <summary>The rules that decide when the autopilot may replace a disk, or change members and roles. They have no side effects.</summary>
@@ -12,8 +12,11 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
 {
     private Membership Present => raft.Membership;
 
-    /// <summary>Returns the change that the responses to the survey allow; null if there is none. No change may be under way.</summary>
-    /// <param name="works">Tells whether a member or non-member may be counted on.</param>
+    /// <summary>
+    /// Returns the next membership change that the survey responses show to be needed and safe, or null. Call it only while no membership
+    /// change is in progress.
+    /// </summary>
+    /// <param name="works">Returns whether a server is healthy enough to count toward a quorum.</param>
     public PlannedChange? Plan(Predicate<Member> works)
     {
         if (survey.FindAgreed() is not { } wanted)
@@ -25,7 +28,7 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
     /// <summary>Returns whether the disk of a member was replaced too recently for another replacement.</summary>
     public bool IsRateLimited(Member member)
     {
-        // A time far ahead stems from a wrong clock, and must not block replacements until then.
+        // Use the absolute difference, so that a far-future timestamp from a wrong clock does not block replacements until that date.
         var passed = Math.Abs((double)clock.Now.Wall.Milliseconds - member.Replacements.Last.Milliseconds);
         return member.Replacements.Count > 0 && passed < settings.ReplacementInterval.TotalMilliseconds;
     }
@@ -35,7 +38,8 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
 
     private PlannedChange? PlanReplacement(Membership wanted, Predicate<Member> works)
     {
-        // Ignore members missing from the members file: an empty server cannot start without its line, so they may never get a disk id.
+        // Replace no disk while a member is still waiting for its disk id to be recorded. Members that the members file omits are exempt:
+        // an empty server cannot start unless the file lists it, so they may never get a disk id.
         var awaitsDiskId = Present.Members.Exists(member => member.DiskId == 0 && wanted.Find(member.Id) is not null);
         if (awaitsDiskId || Present.Members.Find(IsReplaceable) is not { } lost)
             return null;
@@ -47,14 +51,14 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
     private bool IsReplaceable(Member member)
     {
         if (member.DiskId == 0)
-            return false;   // the leader records its next disk without a replacement
+            return false;   // no disk is registered for this member, so the leader accepts its next disk anyway
         var hasLostDisk = newcomers.HasStableNewDisk(member) && !IsHeardByAny(member);
         return hasLostDisk && !IsRateLimited(member);
     }
 
     /// <summary>
-    /// Adds servers as observers first. A server must be listed in its own data directory before it votes, because its line may be removed
-    /// from the members file at any time.
+    /// Plans to add new servers, initially as observers. Before a server becomes a voter, the membership stored on its own disk must list
+    /// it, because it may be removed from the members file at any time.
     /// </summary>
     private PlannedChange? PlanAddition(Membership wanted, Predicate<Member> works)
     {
@@ -82,7 +86,7 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
         return HasBothMajorities(next, works) ? new(next) : null;
     }
 
-    /// <summary>Demotes and removes members in one change, which leaves exactly the wanted voters.</summary>
+    /// <summary>Plans all demotions and removals as one membership change, after which exactly the desired voters remain.</summary>
     private PlannedChange? PlanReduction(Membership wanted, Predicate<Member> works)
     {
         // Add and promote replacements first, so that the voter count never drops below both the old and the desired count.

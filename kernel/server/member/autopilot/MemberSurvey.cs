@@ -2,19 +2,22 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>A server's response to a survey.</summary>
-/// <param name="DiskId">Its disk id.</param>
+/// <summary>A server's response to the autopilot's periodic poll.</summary>
+/// <param name="DiskId">The responding server's disk id.</param>
 /// <param name="Links">The ids of its connected members, excluding those known to use a different disk.</param>
-/// <param name="Wanted">The members in its file, without disk ids; empty if it has no usable file.</param>
+/// <param name="Wanted">The membership in the server's members file, without disk ids; empty if it has no usable file.</param>
 internal sealed record SurveyResponse(ulong DiskId, byte[] Links, Membership Wanted)
 {
     public bool IsLinkedWith(ServerId member) => Links.AsSpan().Contains(member.Value);
 }
 
-/// <summary>The leader's poll of all servers for their links and their desired members, on which the autopilot bases its plans.</summary>
+/// <summary>
+/// Lets the leader poll every server for its connected peers and the content of its members file. The autopilot plans membership changes
+/// from the responses.
+/// </summary>
 /// <remarks>
-/// A query is the number of the survey (8 bytes). A response repeats it, so that no late response counts. Then come the number of links
-/// (1 byte), their ids, and the wanted membership.
+/// A query contains the survey's sequence number (8 bytes). A response echoes it, so that responses to earlier surveys can be ignored,
+/// followed by the number of connected peers (1 byte), their ids, and the desired membership.
 /// </remarks>
 internal sealed class MemberSurvey(Settings settings, Raft raft, LinkTable links)
 {
@@ -23,7 +26,7 @@ internal sealed class MemberSurvey(Settings settings, Raft raft, LinkTable links
     private readonly SurveyResponse?[] _responses = new SurveyResponse?[byte.MaxValue + 1];
     private ulong _number;
 
-    /// <summary>The members in the file of this server; empty if it has no usable file.</summary>
+    /// <summary>The desired membership according to this server's members file; empty if there is no usable file.</summary>
     public Membership Wanted { get; private set; } = Membership.Empty;
 
     /// <summary>Sets the desired members from the encoded members file. Undecodable bytes mean that there is no usable file.</summary>
@@ -33,7 +36,7 @@ internal sealed class MemberSurvey(Settings settings, Raft raft, LinkTable links
         _responses[settings.Id.Value] = OwnResponse();
     }
 
-    /// <summary>Forgets all responses, and asks the members and non-members again.</summary>
+    /// <summary>Starts a new survey: discards earlier responses and queries all connected peers, including non-members.</summary>
     public void Begin(Effects effects)
     {
         Array.Clear(_responses);
@@ -65,13 +68,15 @@ internal sealed class MemberSurvey(Settings settings, Raft raft, LinkTable links
             _responses[from.Value] = new(message.Sender.DiskId, body[HeaderBytes..linksEnd].ToArray(), wanted);
     }
 
-    /// <summary>Returns the response of a server to the present survey; null if there is none from its disk.</summary>
+    /// <summary>
+    /// Returns the given server's response to the current survey; null if it has not responded, or has done so with a different disk id.
+    /// </summary>
     public SurveyResponse? ResponseOf(Member server) =>
         _responses[server.Id.Value] is { } response && server.Matches(response.DiskId) ? response : null;
 
     public bool Wants(Member server, Membership wanted) => wanted.Equals(ResponseOf(server)?.Wanted);
 
-    /// <summary>Returns the members on which a majority of the voters agree; null if there is no such list.</summary>
+    /// <summary>Returns the desired membership that a majority of the voters have in their members files; null if there is none.</summary>
     public Membership? FindAgreed()
     {
         foreach (var voter in raft.Membership.Voters)

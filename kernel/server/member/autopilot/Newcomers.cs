@@ -2,13 +2,22 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Tracks whether the servers that the autopilot may accept are reachable at their addresses, empty, and stable.</summary>
+/// <summary>
+/// Tracks the servers that the autopilot might admit: whether each is reachable at its configured address, and how long it has been running
+/// with the same empty disk.
+/// </summary>
 internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap bootstrap)
 {
-    /// <summary>An empty server sends a hello in each election timeout. It is not stable if this many timeouts pass in silence.</summary>
+    /// <summary>
+    /// A server with an empty disk sends a hello once per election timeout. After this many timeouts without a frame from it, its stability
+    /// period starts over.
+    /// </summary>
     private const int SilentElectionTimeouts = 4;
 
-    /// <summary>A time in which all frames on a link came from one empty disk; the default if the last frame did not.</summary>
+    /// <summary>
+    /// An uninterrupted period during which a peer's frames all named the same empty disk. The default value means that the peer is in no
+    /// such period.
+    /// </summary>
     private readonly record struct EmptyPeriod(ulong DiskId, Instant First, Instant Last);
 
     private readonly EmptyPeriod[] _periods = new EmptyPeriod[byte.MaxValue + 1];
@@ -22,17 +31,19 @@ internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap b
             _isAtAddress[id] = true;
     }
 
-    /// <summary>Forgets a server, since the next connection with its id may come from a different one.</summary>
+    /// <summary>
+    /// Resets a peer's address check and stability period, since the next connection with this id may come from another machine.
+    /// </summary>
     public void LinkChanged(ServerId id)
     {
         _isAtAddress[id.Value] = false;
         Restart(id);
     }
 
-    /// <summary>Restarts a server's stability period.</summary>
+    /// <summary>Restarts the period for which a server must run with the same empty disk before the autopilot accepts that disk.</summary>
     public void Restart(ServerId id) => _periods[id.Value] = default;
 
-    /// <summary>Records the sender of a frame.</summary>
+    /// <summary>Updates, on each received frame, how long the sender has been running with the same empty disk.</summary>
     public void Heard(ServerId from, in PeerIdentity sender)
     {
         ref var period = ref _periods[from.Value];
@@ -47,7 +58,10 @@ internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap b
 
     public bool IsAtAddress(ServerId id) => _isAtAddress[id.Value];
 
-    /// <summary>Returns whether a server with another, empty disk has run at the address of a member for long enough.</summary>
+    /// <summary>
+    /// Returns whether the server at the given member's address has been running with a new, empty disk for at least
+    /// <c>NewDiskStableTime</c>.
+    /// </summary>
     public bool HasStableNewDisk(Member member)
     {
         var period = _periods[member.Id.Value];

@@ -4,41 +4,48 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The leader's choice of empty containers and expired TTL znodes to delete (docs/design/proposals.md#the-container-cleaner).
+/// Selects the empty containers and expired TTL znodes that the leader should delete (docs/design/proposals.md#the-container-cleaner).
 /// </summary>
 /// <remarks>
-/// The caller proposes a deletion for each znode of <see cref="TryTake"/>, and reports every applied entry. A znode may be taken again
-/// while its deletion is under way. This is harmless, because the deletion is checked again when it is applied.
+/// The caller proposes a deletion for each znode that <see cref="TryTake"/> returns, and reports every applied entry. A znode may be
+/// returned again while its deletion is in flight. This is harmless, because the conditions are rechecked when the deletion is applied.
 /// </remarks>
 internal sealed partial class ContainerCleaner(Settings settings, Limits limits, Tree tree)
 {
-    /// <summary>The number of znodes visited in a batch. It exceeds what a batch of client requests creates.</summary>
+    /// <summary>
+    /// The maximum number of znodes examined per batch. It is more than clients can create in one batch, so cleanup keeps up.
+    /// </summary>
     public const int Portion = 1 << 15;
 
-    /// <summary>The number of deletions that may wait in the log while clients create nothing.</summary>
+    /// <summary>The base limit on deletions that are proposed but not yet applied. Znode creations earn credit to exceed it.</summary>
     public const int Window = 256;
 
-    /// <summary>The number of emptied znodes that triggers a visit before the next round, regardless of free capacity.</summary>
+    /// <summary>
+    /// Once this many container or TTL znodes have lost their last child, they are examined without waiting for the next periodic scan,
+    /// even if the tree has plenty of capacity.
+    /// </summary>
     public const int EmptiedMax = 10_000;
 
     /// <summary>
-    /// Emptied znodes are visited early once they use 1/n of the tree's free capacity. Rounds also run more often while less than 1/n of
-    /// the total capacity is free.
+    /// The divisor n of two capacity thresholds. Emptied containers are examined early once they occupy 1/n of the tree's free capacity,
+    /// and full scans run more often while less than 1/n of its total capacity is free.
     /// </summary>
     private const int RoomParts = 8;
 
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(1);
 
-    // A slot in these sets may have become free, or may belong to another znode by now.
+    // The tree slots of deletion candidates. They can be stale: a slot may since have been freed or reused for another znode.
     private readonly SlotSet _emptied = new(), _toVisit = new();
     private long _emptiedBytes;
     private int _cursor = Tree.None;
     private int _visitedInBatch, _takenInMinute, _unapplied;
-    private int _credit;   // deletions that may exceed the window
+    private int _credit;   // how many more deletions may be proposed while Window deletions are already in flight
     private Instant _minuteEnds, _roundBegan;
 
-    /// <summary>The time of the next call of <see cref="TryTake"/>. It is in the past while znodes can be taken.</summary>
+    /// <summary>
+    /// When <see cref="TryTake"/> should next be called. It is already due while candidates remain and no limit is reached.
+    /// </summary>
     public Instant NextDeadline
     {
         get
@@ -70,7 +77,7 @@ internal sealed partial class ContainerCleaner(Settings settings, Limits limits,
     private bool AreManyEmptied => _emptied.Count >= Math.Min(EmptiedMax, FreeZnodes / RoomParts) || _emptiedBytes >= FreeBytes / RoomParts
         || StateBudget.BytesOf(_emptied.Count, _emptiedBytes, aclBytes: 0) >= FreeStateBytes / RoomParts;
 
-    /// <summary>Starts when this member is elected. The first round begins one interval later.</summary>
+    /// <summary>Resets the cleaner when this member becomes leader. The first scan starts one check interval later.</summary>
     public void Begin(ClockReading now)
     {
         _unapplied = _credit = 0;
@@ -121,7 +128,9 @@ internal sealed partial class ContainerCleaner(Settings settings, Limits limits,
         _credit = Math.Min(_credit, _toVisit.Count);
     }
 
-    /// <summary>Queues the parent that a deletion has emptied, so that nested containers do not need one round per level.</summary>
+    /// <summary>
+    /// Queues any parent that the deletion left empty, so that nested containers do not need one periodic scan per level.
+    /// </summary>
     private void DeletionApplied(Changes changes)
     {
         _unapplied--;
@@ -157,7 +166,9 @@ internal sealed partial class ContainerCleaner(Settings settings, Limits limits,
         _emptiedBytes = 0;
     }
 
-    /// <summary>Removes the next slot to visit. The cursor goes round, so that new znodes in low slots do not starve the others.</summary>
+    /// <summary>
+    /// Removes and returns the next candidate slot, in round-robin order, so that new znodes in low slots cannot starve the rest.
+    /// </summary>
     private int Visit()
     {
         _cursor = _toVisit.Next(_cursor);

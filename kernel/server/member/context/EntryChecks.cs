@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Validates entries from other members or from the journal before they are used.</summary>
 internal static class EntryChecks
 {
-    /// <summary>Returns whether this version can apply all entries of a message.</summary>
+    /// <summary>Returns whether this release can apply every log entry in the given message.</summary>
     public static bool CanApplyAll(in PeerMessage message)
     {
         if (message.Kind is not (PeerKind.Append or PeerKind.RepairEntries))
@@ -19,12 +19,12 @@ internal static class EntryChecks
         return true;
     }
 
-    /// <summary>Returns whether this version can apply the body of an entry.</summary>
+    /// <summary>Returns whether the given entry body is a well-formed command that this release can apply.</summary>
     public static bool CanApply(ReadOnlySpan<byte> body) =>
         CommandChecks.CanApply(body) && HasMembers(CommandCodec.Read(body).ReconfigDecision);
 
-    /// <summary>Checks an entry of a journal, which follows an entry of <paramref name="previousTerm"/>.</summary>
-    /// <exception cref="InvalidContentException">This version cannot apply it.</exception>
+    /// <summary>Validates an entry read from the journal, including that its term is at least <paramref name="previousTerm"/>.</summary>
+    /// <exception cref="InvalidContentException">This release cannot apply the entry.</exception>
     public static void Require(in JournalEntry entry, ReadOnlySpan<byte> body, Term previousTerm)
     {
         InvalidContentException.ThrowUnless(CanApply(body), "its command is unknown or malformed");

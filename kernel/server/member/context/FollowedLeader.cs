@@ -1,11 +1,14 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The established leader whose no-op entry this member has applied. It may be this member itself.</summary>
+/// <summary>
+/// Tracks the current leader, which may be this member. A leader counts only once this member has applied the no-op entry that starts its
+/// term.
+/// </summary>
 internal sealed class FollowedLeader(ServerId self)
 {
     private Term _term;
 
-    /// <summary>The leader; the default if there is no such leader.</summary>
+    /// <summary>The leader's id; the default if no leader is established.</summary>
     public ServerId Id { get; private set; }
 
     /// <summary>When this member last began to follow a leader, or to lead.</summary>
@@ -26,7 +29,7 @@ internal sealed class FollowedLeader(ServerId self)
             Since = now;
     }
 
-    /// <summary>Forgets the leader, so that it counts as a new one in the next step.</summary>
+    /// <summary>Clears the recorded leader, so that the next step runs the leader-change handling even if the leader is the same.</summary>
     public void Forget()
     {
         Id = default;

@@ -4,18 +4,18 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>What a write of the superblock makes durable.</summary>
+/// <summary>The reasons for writing the superblock. Durability is tracked separately for each.</summary>
 internal enum HardStateChange : byte
 {
-    /// <summary>The disk id and the number of this start.</summary>
+    /// <summary>The disk id and the start count, which together identify this incarnation of the member.</summary>
     Start,
     /// <summary>The term and the vote.</summary>
     Term,
     /// <summary>The ensemble that this member belongs to.</summary>
     Ensemble,
-    /// <summary>The id that replaces the provisional one after a takeover.</summary>
+    /// <summary>The permanent cluster id, which replaces the provisional one after a takeover from ZooKeeper.</summary>
     FinalId,
-    /// <summary>The promise to wait for the initial state that another member holds.</summary>
+    /// <summary>A promise made during bootstrap to wait for another member's restored or imported data instead of starting empty.</summary>
     AwaitedState,
     /// <summary>The newest snapshot of this member.</summary>
     Snapshot,
@@ -23,24 +23,25 @@ internal enum HardStateChange : byte
     ReceivedSnapshot,
     /// <summary>A newer format version.</summary>
     Format,
-    /// <summary>Nothing new. The write shows that the disk works.</summary>
+    /// <summary>No change. The superblock is rewritten only to test that the disk works.</summary>
     Probe,
     /// <summary>The flag that marks the disk as rolled back to an older copy.</summary>
     Outdated,
 }
 
 /// <summary>
-/// The durable state of the member outside the log. It records which write of the superblock holds which change, so that a change counts
-/// only when it is durable (docs/design.md#durable-before-it-counts).
+/// The member's persistent state outside the log, such as its term and vote. It tracks which superblock write contains each change, so that
+/// callers act on a change only once it is durable (docs/design.md#durable-before-it-counts).
 /// </summary>
 internal sealed class HardState
 {
-    private readonly ulong[] _written = new ulong[(int)HardStateChange.Outdated + 1];   // generations of the superblock; 0 for none
+    // For each kind of change, the superblock generation that contains it; 0 if there is none.
+    private readonly ulong[] _written = new ulong[(int)HardStateChange.Outdated + 1];
     private Superblock _superblock = null!;   // set when recovery has ended
     private SuperblockState? _unwritten;
     private uint _formerFormat;
 
-    /// <summary>The newest state, durable or not.</summary>
+    /// <summary>The most recently written superblock content, which may not be durable yet.</summary>
     public SuperblockState State => _superblock.State;
 
     /// <summary>The durable format version, ignoring an upgrade that is still being written.</summary>
@@ -52,13 +53,16 @@ internal sealed class HardState
     /// <summary>Why the disk has failed; otherwise null.</summary>
     public string? Failure => _superblock.Failure;
 
-    /// <summary>Opens the superblock that recovery has found; null for an empty disk.</summary>
+    /// <summary>Initializes the superblock from the image that recovery read. <paramref name="found"/> is null on an empty disk.</summary>
     public void Open(DiskTickets tickets, SuperblockImage? found) => _superblock = new(tickets, found);
 
-    /// <summary>Defers writing a state until the next term write. A sole voter starts a term immediately, so this saves a write.</summary>
+    /// <summary>
+    /// Holds back the given superblock state until the term is next written. A sole voter starts a new term immediately, so combining the
+    /// two saves a disk write.
+    /// </summary>
     public void DeferUntilTerm(SuperblockState state) => _unwritten = state;
 
-    /// <summary>Writes a state that holds a change.</summary>
+    /// <summary>Writes the given state to the superblock, and tracks the write's durability under <paramref name="change"/>.</summary>
     public void Write(HardStateChange change, SuperblockState state, Effects effects) =>
         _written[(int)change] = _superblock.Write(state, effects);
 
@@ -71,7 +75,7 @@ internal sealed class HardState
         Write(HardStateChange.Format, State with { Format = format }, effects);
     }
 
-    /// <summary>Writes the id that replaces the provisional one.</summary>
+    /// <summary>Writes the permanent cluster id, which replaces the provisional one at the end of a takeover from ZooKeeper.</summary>
     public void WriteFinalId(ulong ensemble, Effects effects)
     {
         if (_unwritten is not null)
@@ -79,10 +83,12 @@ internal sealed class HardState
         Write(HardStateChange.FinalId, State with { Ensemble = ensemble }, effects);
     }
 
-    /// <summary>Records that the durable state already holds a change.</summary>
+    /// <summary>
+    /// Marks the given change as written and durable without a new write, because the superblock on disk already contains it.
+    /// </summary>
     public void RecordDurable(HardStateChange change) => _written[(int)change] = _superblock.DurableGeneration;
 
-    /// <summary>Returns whether a change was written and is not finished.</summary>
+    /// <summary>Returns whether a write was issued for the given change, and <c>Finish</c> has not been called for it since.</summary>
     public bool IsWritten(HardStateChange change) => _written[(int)change] != 0;
 
     /// <summary>Returns whether the last write for a change is durable. A change that was never written counts as durable.</summary>
@@ -121,7 +127,10 @@ internal sealed class HardState
     /// </summary>
     public byte[] MembershipOf(Machine machine) => MembershipOf(machine, State);
 
-    /// <summary>Returns the state machine's membership for the given superblock's cluster, or else the superblock's membership.</summary>
+    /// <summary>
+    /// Returns the membership that the state machine holds for the cluster named in <paramref name="state"/>. If it holds none, returns the
+    /// membership stored in <paramref name="state"/>.
+    /// </summary>
     public static byte[] MembershipOf(Machine machine, SuperblockState state) =>
         machine.MembershipIn(state.Ensemble) is { IsEmpty: false } membership ? membership.ToArray() : state.Membership;
 }

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The time of the input that the server processes. It stands still during a step.</summary>
+/// <summary>The server's current time: the timestamp of the input being processed. It does not advance during a step.</summary>
 internal sealed class InputClock
 {
     public ClockReading Now { get; private set; }

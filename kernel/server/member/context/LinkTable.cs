@@ -14,10 +14,12 @@ internal sealed class LinkTable(Raft raft)
     /// <summary>Returns whether the link to a server is established.</summary>
     public bool IsUp(ServerId peer) => _isUp[peer.Value];
 
-    /// <summary>Returns the sender of the last frame on a link; the default before the first frame.</summary>
+    /// <summary>Returns the identity in the last frame from the given peer; the default if the current link has delivered none.</summary>
     public PeerIdentity SenderOf(ServerId peer) => _senders[peer.Value];
 
-    /// <summary>Records that a link was established or lost. The next frame may come from another server.</summary>
+    /// <summary>
+    /// Records that a link went up or down. Clears the peer's identity, since a different server may reconnect with the same id.
+    /// </summary>
     public void Changed(ServerId peer, bool isUp)
     {
         _isUp[peer.Value] = isUp;
@@ -30,7 +32,10 @@ internal sealed class LinkTable(Raft raft)
     public void Send(ServerId to, PeerKind kind, ReadOnlySpan<byte> body, Effects effects) =>
         effects.Send(to, PeerCodec.Write(effects, kind, raft.Identity, raft.Term, body));
 
-    /// <summary>Returns the linked server with the next higher id; the default if there is none. Begin with the default.</summary>
+    /// <summary>
+    /// Returns the lowest connected peer id above <paramref name="peer"/>, or the default id if there is none. Pass the default id to start
+    /// iterating.
+    /// </summary>
     public ServerId NextAfter(ServerId peer)
     {
         for (var id = peer.Value + 1; id < _isUp.Length; id++)

@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>A state that is being loaded from a snapshot, separate from the current one.</summary>
+/// <summary>Loads a snapshot into a new state machine, separate from the live one.</summary>
 internal sealed class LoadingMachine(ulong hashKey) : ISnapshotContent
 {
     private Machine? _machine = new(hashKey);
@@ -14,10 +14,15 @@ internal sealed class LoadingMachine(ulong hashKey) : ISnapshotContent
 
     public bool IsDiscarded => _machine is null;
 
-    /// <summary>Releases what was loaded. The rest of the content is skipped, and not checked.</summary>
+    /// <summary>
+    /// Frees the partly loaded state machine. The remaining snapshot records are then ignored, and the digest is not checked.
+    /// </summary>
     public void Discard() => _machine = null;
 
-    /// <summary>Completes a machine that has loaded all records of a snapshot. Returns whether it has the digest of the trailer.</summary>
+    /// <summary>
+    /// Finalizes a state machine after all snapshot records are loaded. Returns whether its digest matches the one in the snapshot's
+    /// trailer.
+    /// </summary>
     /// <exception cref="InvalidContentException">The records do not form a valid state.</exception>
     public static bool TryFinish(Machine machine, in LogPosition position, ReadOnlySpan<byte> trailer)
     {

@@ -14,8 +14,8 @@ internal sealed class ServerContext
     /// <param name="settings">The validated settings.</param>
     /// <param name="limits">The validated limits.</param>
     /// <param name="random">The source of all random numbers.</param>
-    /// <param name="trace">An observer.</param>
-    /// <param name="replica">Receives the requests of consensus.</param>
+    /// <param name="trace">Receives log messages and diagnostic events.</param>
+    /// <param name="replica">The callbacks through which Raft calls the rest of the server.</param>
     public ServerContext(Settings settings, Limits limits, SeededRandom random, ITrace trace, IReplica replica)
     {
         Settings = settings;
@@ -35,7 +35,7 @@ internal sealed class ServerContext
     /// <summary>The source of all random numbers.</summary>
     public SeededRandom Random { get; }
 
-    /// <summary>An observer. The server does not depend on it.</summary>
+    /// <summary>Receives log messages and diagnostic events. It never influences the server's behavior.</summary>
     public ITrace Trace { get; }
 
     public InputClock Clock { get; } = new();
@@ -43,7 +43,7 @@ internal sealed class ServerContext
     /// <summary>The time of the current input.</summary>
     public ClockReading Now => Clock.Now;
 
-    /// <summary>The source of numbers for disk requests.</summary>
+    /// <summary>Issues the tickets that match disk completions to their requests.</summary>
     public DiskTickets Tickets { get; } = new();
 
     /// <summary>Consensus: the log, the term and the role of this member.</summary>
@@ -57,14 +57,15 @@ internal sealed class ServerContext
     public HardState HardState { get; } = new();
 
     /// <summary>
-    /// The format version of the ensemble. The member writes and sends nothing newer (docs/design/storage.md#format-versions).
+    /// The cluster's disk and wire format version. This member uses no newer format, even if its release supports one
+    /// (docs/design/storage.md#format-versions).
     /// </summary>
     public uint Format => Raft.Identity.Format;
 
     /// <summary>The replicated state. Recovery and an installed snapshot replace it.</summary>
     public Machine Machine { get; private set; } = null!;
 
-    /// <summary>The present run of this member. Its proposals carry this number.</summary>
+    /// <summary>Identifies the current run of this member by disk id and start count. Its proposals are tagged with this value.</summary>
     public Incarnation Incarnation { get; private set; }
 
     public Journal Journal { get; private set; } = null!;
@@ -78,7 +79,10 @@ internal sealed class ServerContext
     /// <summary>Deletes empty containers and expired TTL znodes while this member leads.</summary>
     public ContainerCleaner ContainerCleaner { get; private set; } = null!;
 
-    /// <summary>Creates the data directory recovery, and exposes its set-aside files as <see cref="SetAside"/>.</summary>
+    /// <summary>
+    /// Creates the component that recovers the data directory, and initializes <see cref="SetAside"/>, which tracks the copies that are
+    /// made of corrupt files before a repair.
+    /// </summary>
     public Recovery CreateRecovery(IRecoverySink sink)
     {
         var recovery = new Recovery(Tickets, sink, Settings.NewestFormat);

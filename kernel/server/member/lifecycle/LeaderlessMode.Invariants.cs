@@ -2,7 +2,9 @@ namespace Quorate.Kernel.Members;
 
 internal sealed partial class LeaderlessMode
 {
-    /// <summary>Checks that clients wait for a leader only until a deadline, and are not turned away once there is one.</summary>
+    /// <summary>
+    /// Checks that a leaderless member keeps clients waiting only until a deadline, and that a serving member does not reject them.
+    /// </summary>
     public void CheckInvariants()
     {
         var now = context.Now.Instant;

@@ -13,18 +13,18 @@ internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle li
     private const int ReadOnlyElectionTimeouts = 4;
 
     /// <summary>
-    /// The delay before a new connection is closed while this member has no leader. A C client reconnects each time its program repeats a
-    /// request; without the delay, that is many times a second.
+    /// The delay before a new connection is closed while this member has no leader. ZooKeeper's C client reconnects whenever the
+    /// application retries a request, so without the delay it would reconnect many times a second.
     /// </summary>
     private static readonly TimeSpan RefusalPause = TimeSpan.FromMilliseconds(100);
 
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
     private Instant _lostLeaderAt = Instant.Never;    // when this member began to look for a leader
-    private Instant _leaderlessSince = Instant.Never;   // the same for read-only mode, which ends only when there is a leader
+    private Instant _leaderlessSince = Instant.Never;   // start of the countdown to read-only mode; Never if it is not running
     private bool _isLeaderless;
 
-    /// <summary>When client connections are closed next.</summary>
+    /// <summary>When to next close client connections because there is no leader.</summary>
     public Instant Deadline { get; private set; } = Instant.Never;
 
     /// <summary>Whether client connections are closed because there is no leader.</summary>
@@ -45,7 +45,10 @@ internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle li
         }
     }
 
-    /// <summary>Whether the wait for a leader is over. Read-only mode begins before the clients that accept it are disconnected.</summary>
+    /// <summary>
+    /// Whether this member has been leaderless long enough to enter read-only mode. That happens no later than the connection timeout, so
+    /// that clients that accept a read-only server are not disconnected first.
+    /// </summary>
     private bool IsReadOnlyDue
     {
         get
@@ -58,8 +61,8 @@ internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle li
     }
 
     /// <summary>
-    /// Starts or ends read-only mode. The election timeouts of a member without a leader call this regularly, so it needs no deadline of
-    /// its own.
+    /// Enters or leaves read-only mode. It needs no timer, because a leaderless member runs a step, and so this method, at every election
+    /// timeout.
     /// </summary>
     public void UpdateReadOnly(Effects effects)
     {
@@ -77,7 +80,7 @@ internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle li
 
     private void UpdateLeaderlessSince()
     {
-        // Before the end of a takeover, the state may lack the newest transactions, or differ from the other members' states.
+        // Serve no reads during a takeover from ZooKeeper: the imported state may be incomplete, or differ between members.
         var hasAgreedState = lifecycle.IsInEnsemble && !lifecycle.IsTakingOver;
         var mayBeReadOnly = hasAgreedState && lifecycle.Standing is Standing.Member && lifecycle.State is ServerState.Looking;
         var hasFoundLeaderInTime = _raft.Leader != default && !lifecycle.IsReadOnly;
@@ -90,7 +93,8 @@ internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle li
     /// <summary>Closes client connections when this member has had no leader for too long.</summary>
     public void CloseConnections(Effects effects)
     {
-        if (lifecycle.State is not ServerState.Looking || lifecycle.IsExcluded)   // an excluded server refuses clients for that reason
+        // A server that is excluded from the cluster already rejects clients, whether or not there is a leader.
+        if (lifecycle.State is not ServerState.Looking || lifecycle.IsExcluded)
         {
             _isLeaderless = false;
             RefusesClients = false;

@@ -22,24 +22,33 @@ internal sealed class Lifecycle(ServerContext context)
     /// <summary>Why the server has failed; otherwise null.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>Whether recovery has ended, so that the files and the front are open. A server can stop or fail before that.</summary>
+    /// <summary>
+    /// Whether recovery has finished, so that the data files and the client front end are available. A server can stop or fail without ever
+    /// getting that far.
+    /// </summary>
     public bool IsRecovered { get; private set; }
 
-    /// <summary>Whether this member belongs to an ensemble, or follows an ensemble that it is to join. True during recovery.</summary>
+    /// <summary>
+    /// Whether this server knows its cluster, either as a member or while waiting to be added. It is also true during recovery.
+    /// </summary>
     public bool IsInEnsemble { get; private set; } = true;
 
     public Standing Standing { get; private set; }
 
     public bool IsExcluded => Standing is Standing.Excluded;
 
-    /// <summary>Whether this member waits for the entry that ends a takeover, or writes the final id.</summary>
+    /// <summary>
+    /// Whether a takeover from ZooKeeper is in progress: the entry that ends it is not applied yet, or the permanent cluster id is still
+    /// being written.
+    /// </summary>
     public bool IsTakingOver { get; private set; }
 
     /// <summary>Whether the member has no leader, and serves reads to clients that accept a read-only server.</summary>
     public bool IsReadOnly { get; private set; }
 
     /// <summary>
-    /// Whether the member has no state while it loads a received snapshot (docs/design/snapshots.md#one-state-at-a-time).
+    /// Whether the member has freed its state machine to make room for loading a snapshot from the leader
+    /// (docs/design/snapshots.md#one-state-at-a-time).
     /// </summary>
     public bool HasReleasedState { get; private set; }
 
@@ -50,10 +59,12 @@ internal sealed class Lifecycle(ServerContext context)
     /// <summary>Whether the member has recovered, has not failed, and has its state loaded.</summary>
     public bool IsActive => IsRecovered && State is not ServerState.Failed && !HasReleasedState;
 
-    /// <summary>Whether a new client connection stays open. A member without a leader accepts it, since an election ends soon.</summary>
+    /// <summary>
+    /// Whether new client connections are accepted. They are accepted even without a leader, since elections are usually short.
+    /// </summary>
     public bool AcceptsConnections => IsRecovered && !IsStoppingOrStopped && State is not ServerState.Failed;
 
-    /// <summary>Whether a client may send a request. Otherwise a request closes its connection.</summary>
+    /// <summary>Whether client requests are accepted. While this is false, a client that sends one is disconnected.</summary>
     public bool AcceptsRequests => !IsExcluded && !context.Machine.WritesAreStopped && !HasReleasedState;
 
     /// <summary>
@@ -61,7 +72,7 @@ internal sealed class Lifecycle(ServerContext context)
     /// </summary>
     public bool ProcessesRequests => State is ServerState.Looking or ServerState.Serving;
 
-    /// <summary>Whether a client may read now. Otherwise the tree may be incomplete, or have ACLs that were replaced.</summary>
+    /// <summary>Whether reads may be served. While this is false, the local tree may be incomplete or have outdated ACLs.</summary>
     public bool ServesReads
     {
         get
@@ -71,7 +82,7 @@ internal sealed class Lifecycle(ServerContext context)
         }
     }
 
-    /// <summary>Opens the front for the recovered state. The member then looks for a leader.</summary>
+    /// <summary>Creates the client front end for the recovered state machine, and starts looking for a leader.</summary>
     public void EndRecovery(Incarnation incarnation, IProposer proposer, bool isTakingOver)
     {
         OpenFront(incarnation, proposer);
@@ -82,10 +93,10 @@ internal sealed class Lifecycle(ServerContext context)
 
     public void BeginServing() => State = ServerState.Serving;
 
-    /// <summary>Lets the clients wait until the member serves again. Their connections stay open.</summary>
+    /// <summary>Pauses serving. Client connections stay open, and their requests wait until the member serves again.</summary>
     public void SuspendServing() => State = ServerState.Looking;
 
-    /// <summary>Begins to complete the outstanding work before <see cref="Stop"/>.</summary>
+    /// <summary>Enters the Stopping state, in which in-flight work is finished before <see cref="Stop"/> is called.</summary>
     public void BeginStopping() => State = ServerState.Stopping;
 
     public void Stop() => State = ServerState.Stopped;
@@ -102,13 +113,13 @@ internal sealed class Lifecycle(ServerContext context)
             context.Front.CloseAll(effects);
     }
 
-    /// <summary>Records that recovery has found no ensemble in the data folder.</summary>
+    /// <summary>Records that the data directory belongs to no cluster yet, so this server must form or join one.</summary>
     public void AwaitEnsemble() => IsInEnsemble = false;
 
-    /// <summary>Records that the superblock durably names an ensemble.</summary>
+    /// <summary>Records that this server's cluster id is now durable in the superblock.</summary>
     public void EnterEnsemble() => IsInEnsemble = true;
 
-    /// <summary>Records a new standing. An excluded server disconnects all clients.</summary>
+    /// <summary>Updates this server's membership status, and disconnects all clients if it is now excluded from the cluster.</summary>
     public void SetStanding(Standing standing, Effects effects)
     {
         Standing = standing;
@@ -118,7 +129,7 @@ internal sealed class Lifecycle(ServerContext context)
 
     public void EndTakeover() => IsTakingOver = false;
 
-    /// <summary>Begins or ends read-only mode. Its end closes the connections of read-only clients.</summary>
+    /// <summary>Enters or leaves read-only mode. Leaving it disconnects the read-only clients.</summary>
     public void SetReadOnly(bool isReadOnly, Effects effects)
     {
         IsReadOnly = isReadOnly;
@@ -136,7 +147,10 @@ internal sealed class Lifecycle(ServerContext context)
         HasReleasedState = true;
     }
 
-    /// <summary>Continues with the state that the durable superblock names, as a new incarnation.</summary>
+    /// <summary>
+    /// Switches to the given state machine once the superblock durably refers to its snapshot. Disconnects all clients and starts a new
+    /// incarnation, as a restart would.
+    /// </summary>
     public void ReplaceState(Machine machine, IProposer proposer, Effects effects)
     {
         HasReleasedState = false;
@@ -145,7 +159,9 @@ internal sealed class Lifecycle(ServerContext context)
         OpenFront(context.Incarnation with { Starts = context.HardState.State.Starts }, proposer);
     }
 
-    /// <summary>Disconnects all clients, and continues with the same state as the incarnation that the superblock names.</summary>
+    /// <summary>
+    /// Disconnects all clients and starts a new incarnation with the superblock's start count. The state machine is kept.
+    /// </summary>
     public void BeginIncarnation(IProposer proposer, Effects effects)
     {
         context.Front.CloseAll(effects);
@@ -155,6 +171,6 @@ internal sealed class Lifecycle(ServerContext context)
     private void OpenFront(Incarnation incarnation, IProposer proposer)
     {
         context.OpenFront(incarnation, proposer);
-        IsReadOnly = false;   // offered again to the clients of the new front if there is still no leader
+        IsReadOnly = false;   // the new front end enters read-only mode later if there is still no leader
     }
 }

@@ -6,21 +6,23 @@ namespace Quorate.Kernel.Members;
 /// <remarks>The messages have no other effect: the server does not depend on them.</remarks>
 internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycle)
 {
-    /// <summary>The number of election timeouts without a majority before the first warning. It doubles for each further one.</summary>
+    /// <summary>
+    /// The number of election timeouts without a majority before the first warning. The threshold doubles after each warning.
+    /// </summary>
     private const int WarningElectionTimeouts = 20;
 
-    /// <summary>The smallest step of the wall clock that is logged; time services make smaller corrections regularly.</summary>
+    /// <summary>The smallest wall-clock jump that is logged. Time services such as NTP routinely make smaller corrections.</summary>
     private static readonly TimeSpan SmallestClockStep = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan RefusalInterval = TimeSpan.FromMinutes(1);
 
     private readonly Raft _raft = context.Raft;
     private readonly bool[] _hasSentUnreadable = new bool[byte.MaxValue + 1];
-    private Instant _refusalAt = Instant.Origin;   // the earliest time of the next warning
+    private Instant _refusalAt = Instant.Origin;   // the earliest time to warn again about an oversized request
     private Instant _majorityLostAt = Instant.Never;
     private TimeSpan _missingFor;
 
-    /// <summary>Which members are missing for a majority; null if there is one.</summary>
+    /// <summary>A message that names the unavailable voters while this member cannot reach a majority; otherwise null.</summary>
     public string? Missing => IsMajorityMissing ? $"A majority is missing: {MissingMembers()}" : null;
 
     private bool IsMajorityMissing =>
@@ -28,9 +30,8 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
         && _raft.Membership.SpareVoters(voter => IsLinked(voter) && !HasOtherData(voter)) < 0;
 
     /// <summary>
-    /// Logs which members are missing, and what to do if they are lost for good. No leader can be elected without a majority, and the
-    /// operator must decide how to recover. The election timeouts of a member without a leader call this regularly, so it needs no deadline
-    /// of its own.
+    /// Warns when a majority of the voters stays unreachable, naming them and pointing to the disaster recovery guide. It needs no timer,
+    /// because a leaderless member runs a step, and so this method, at every election timeout.
     /// </summary>
     public void LogMissingMajority()
     {
@@ -70,8 +71,8 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
     private bool HasOtherData(Member member) => member.HasOtherDisk(context.Links.SenderOf(member.Id));
 
     /// <summary>
-    /// Logs a step of the wall clock between the last input and the next. Correctness does not depend on the wall clock, but an operator
-    /// should know of a step. Slow drift never adds up to a step.
+    /// Warns if the wall clock jumped, relative to the monotonic clock, between two consecutive readings. Correctness does not depend on
+    /// the wall clock, but znode timestamps and TTLs do. Gradual drift is never reported.
     /// </summary>
     public void LogClockStep(ClockReading last, ClockReading next)
     {

@@ -3,13 +3,14 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Decides when a member first reports ready after a start (docs/design/lifecycle.md#first-readiness). A rolling restart then stops the
-/// next member, so this member must already be connected to the other voters to preserve a majority.
+/// Decides when a member first reports ready after starting (docs/design/lifecycle.md#first-readiness). A rolling restart stops the next
+/// member as soon as this one is ready. To preserve a majority, this member must be connected to the other voters by then.
 /// </summary>
 internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>
-    /// The longest wait for links. It exceeds typical DNS caching, but is bounded so that a broken link cannot block readiness.
+    /// How long to wait for connections to the other voters before reporting ready anyway. It outlasts typical DNS caches, but keeps a
+    /// broken link from blocking readiness forever.
     /// </summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
 
@@ -26,7 +27,8 @@ internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
     private bool IsWaiting => !WasReady && context.Settings.TracksReadiness && lifecycle is { IsServing: true, Standing: Standing.Member };
 
     /// <summary>
-    /// Reports ready if possible, or asks the leader about its links. Followers tick every heartbeat, so no deadline is needed.
+    /// Marks the member ready if it leads, is connected to all voters, or has waited long enough. Otherwise asks the leader which voters
+    /// the leader can reach. It needs no timer, because a follower runs a step at every heartbeat.
     /// </summary>
     public void Advance(Effects effects)
     {
@@ -41,7 +43,9 @@ internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
         context.Links.Send(_raft.Leader, PeerKind.StateQuery, [], effects);
     }
 
-    /// <summary>Ends the wait if the leader reports that it lacks the same links.</summary>
+    /// <summary>
+    /// Marks this member ready if every voter that it cannot reach is also disconnected from the leader, and so is probably down.
+    /// </summary>
     public void StateReceived(ServerId from, MemberState? state)
     {
         if (IsWaiting && from == _raft.Leader && state is not null)

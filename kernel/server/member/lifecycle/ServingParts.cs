@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that decide whether a member serves clients, and that tell operators when it cannot.</summary>
+/// <summary>Creates and holds the components that decide whether a member serves clients, and warn operators when it cannot.</summary>
 internal sealed class ServingParts
 {
     public ServingParts(ServerContext context, Lifecycle lifecycle)
@@ -19,11 +19,11 @@ internal sealed class ServingParts
 
     public Readiness Readiness { get; }
 
-    /// <summary>Begins or ceases to serve, and closes the connections that have waited too long for a leader.</summary>
+    /// <summary>Starts or stops serving clients as needed, and closes connections that have waited too long for a leader.</summary>
     public void Update(Effects effects)
     {
         Rules.Update(effects);
-        Leaderless.UpdateReadOnly(effects);   // first, so that read-only clients are not disconnected
+        Leaderless.UpdateReadOnly(effects);   // must precede CloseConnections, which would otherwise disconnect read-only clients
         Leaderless.CloseConnections(effects);
     }
 }

@@ -15,19 +15,23 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     private readonly bool _hasObserverLine = context.Settings.Ensemble.Exists(line => line.Id == context.Settings.Id && line.IsObserver);
     private bool _isLaxerThanLeader;
 
-    /// <summary>Whether this member follows an established leader, and has applied all that was acknowledged before the election.</summary>
+    /// <summary>
+    /// Whether this member is a follower that has applied the current leader's no-op entry, and therefore every write acknowledged in
+    /// earlier terms.
+    /// </summary>
     public bool FollowsEstablishedLeader =>
         _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !lifecycle.IsTakingOver;
 
     private bool IsCaughtUpFollower => FollowsEstablishedLeader && !lifecycle.IsExcluded && _raft.Applied >= _raft.CatchUpTarget;
 
     /// <summary>
-    /// Whether this server may serve clients before it is added. With reconfigEnabled, ZooKeeper's tools wait for a server to serve before
-    /// adding it. Without it, operators used to ZooKeeper only edit the server lines, and would mistake a serving participant for a voter.
+    /// Whether this server may serve clients before it is added to the cluster. That is allowed for an observer, and with reconfigEnabled,
+    /// because ZooKeeper's tools wait for a server to serve before adding it. In other cases, an operator who only edited the
+    /// <c>server.N</c> lines, as in ZooKeeper, would see it serving and wrongly assume that it votes.
     /// </summary>
     private bool MayServeAsJoiner => (_hasObserverLine || context.Settings.ReconfigEnabled) && !_isLaxerThanLeader;
 
-    /// <summary>Begins to serve as the leader, whose no-op entry was applied.</summary>
+    /// <summary>Starts serving clients once this leader has applied its no-op entry.</summary>
     public void BeginAsLeader()
     {
         if (lifecycle.IsStoppingOrStopped || lifecycle.IsTakingOver)
@@ -37,7 +41,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
             $"Serving: leading term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
     }
 
-    /// <summary>Begins or ceases to serve, after the membership, the leader or the applied entries may have changed.</summary>
+    /// <summary>Starts or suspends serving clients, according to the current membership, leader and apply progress.</summary>
     public void Update(Effects effects)
     {
         UpdateStanding(effects);
@@ -59,8 +63,8 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     }
 
     /// <summary>
-    /// Excludes a joiner whose access settings are more permissive than the leader's, since no operator has vetted it yet. Every session
-    /// starts with a CreateSession or Attach entry, so no client is served before this check.
+    /// Stops a server that is waiting to join from serving clients if its authentication or ACL settings are more permissive than the
+    /// leader's. Each CreateSession or Attach entry carries the leader's settings, so this check runs before any client is served.
     /// </summary>
     public void CompareAccessRules(in Command command, Effects effects)
     {

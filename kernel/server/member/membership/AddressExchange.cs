@@ -9,23 +9,25 @@ namespace Quorate.Kernel.Members;
 /// </remarks>
 internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable links, Lifecycle lifecycle, Contacts contacts)
 {
-    /// <summary>The addresses of this member that others have sent, by the id of the sender.</summary>
+    /// <summary>This member's own addresses as reported by each peer, indexed by peer id.</summary>
     private readonly Member?[] _reportedAddresses = new Member?[byte.MaxValue + 1];
 
     /// <summary>Returns the server line of a member; null if the configuration has none.</summary>
     private EnsembleMember? LineOf(ServerId id) => settings.Ensemble.Find(line => line.Id == id);
 
-    /// <summary>The number of responses so far.</summary>
+    /// <summary>The number of valid address responses received from peers.</summary>
     public int Responses { get; private set; }
 
-    /// <summary>Asks another member for the address of this one if the configuration does not have it.</summary>
+    /// <summary>
+    /// Asks the given peer for this member's own address, unless it is configured locally or that peer has already replied.
+    /// </summary>
     public void Ask(ServerId from, Effects effects)
     {
         if (LineOf(settings.Id) is { PeerAddress.Length: 0 } && _reportedAddresses[from.Value] is null)
             links.Send(from, PeerKind.AddressQuery, [], effects);
     }
 
-    /// <summary>Sends a member the address at which this one reaches it.</summary>
+    /// <summary>Answers an address query by telling the peer which address this server has for it.</summary>
     public void Respond(ServerId to, Effects effects)
     {
         var line = LineOf(to);
@@ -35,7 +37,10 @@ internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable li
             links.Send(to, PeerKind.Address, new Membership([known], []).Encode(), effects);
     }
 
-    /// <summary>Processes a response. Returns whether it has an address of this member.</summary>
+    /// <summary>
+    /// Records this member's own address as reported by a peer. Returns false if the response has no such address or comes from another
+    /// cluster.
+    /// </summary>
     public bool ResponseReceived(ServerId from, in PeerMessage message)
     {
         if (!Membership.TryDecode(message.Body, out var reported) || reported.Find(settings.Id) is not { PeerAddress.Length: > 0 } own)
@@ -47,15 +52,18 @@ internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable li
         return true;
     }
 
-    /// <summary>Returns a member with its configured addresses. If those of this member are missing, other members provide them.</summary>
+    /// <summary>
+    /// Returns the given member with the addresses from its <c>server.N</c> line. If this server's own line has only a wildcard address,
+    /// uses the address that peers reported.
+    /// </summary>
     public Member Locate(Member member)
     {
         if (LineOf(member.Id) is not { } line)
             return member;
         var reported = line.PeerAddress.Length == 0 ? ReportedAddress(member.PeerAddress) : null;
         var client = line.ClientAddress.Length > 0 ? line.ClientAddress : reported?.ClientAddress ?? "";
-        // Each member's configuration may give only its own client address, so keep the listed one. If no line has a client address, the
-        // operator is hiding them from clients.
+        // If this line has no client address but another line does, keep the one in the membership: a configuration may give only the local
+        // server's client address. If no line has one, the operator is hiding them from clients, so clear it.
         var keepsListedClient = client.Length == 0 && settings.Ensemble.Exists(static other => other.ClientAddress.Length > 0);
         return member with
         {
@@ -65,8 +73,8 @@ internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable li
     }
 
     /// <summary>
-    /// Returns the address of this member received from others. If their configurations differ, the listed address is kept while any of
-    /// them has it; otherwise the member with the lowest id decides.
+    /// Chooses among the addresses that peers reported for this member. Keeps the current address, <paramref name="listed"/>, if any peer
+    /// reported it; otherwise uses the report of the peer with the lowest id.
     /// </summary>
     private Member? ReportedAddress(string listed) =>
         Array.Find(_reportedAddresses, it => it?.PeerAddress == listed) ?? Array.Find(_reportedAddresses, static it => it is not null);

@@ -19,7 +19,8 @@ internal sealed class Bootstrap(
     private readonly Settings _settings = context.Settings;
     private readonly ITrace _trace = context.Trace;
     private BootstrapAgreement? _agreement;   // null once this member belongs to an ensemble
-    private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];   // by the last hello message of each server
+    // By peer id: why its last hello did not let this server join or form a cluster.
+    private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];
     private readonly bool[] _hasInitialState = new bool[byte.MaxValue + 1];
     private bool _hasLoggedDecline, _hasLoggedTwoStates, _hasLoggedOtherMembers, _hasLoggedAbandoned;
 
@@ -40,16 +41,21 @@ internal sealed class Bootstrap(
     /// <summary>When the next hello messages are due.</summary>
     public Instant HelloAt { get; private set; } = Instant.Never;
 
-    /// <summary>Returns whether a server without an ensemble has or awaits a state for a new ensemble, such as a restored backup.</summary>
+    /// <summary>
+    /// Returns whether the given peer, which is in no cluster yet, holds or awaits restored or imported data for a new cluster.
+    /// </summary>
     public bool HasInitialState(ServerId peer) => _hasInitialState[peer.Value];
 
-    /// <summary>Begins to look for the other members of an ensemble that does not exist yet, or that this member does not know.</summary>
+    /// <summary>
+    /// Starts bootstrap on a server that belongs to no cluster: it contacts its peers to form a new cluster or join theirs.
+    /// </summary>
     public void Begin(Effects effects)
     {
         var image = context.HardState.State.Snapshot.Position;
         var promised = context.HardState.State.RepairTarget.Position;
         lifecycle.AwaitEnsemble();
-        // An empty founder list never matches another server's, so no other server can count this one toward a new cluster.
+        // A server that may only join announces an empty member list. That never matches a peer's list, so no peer can count this server
+        // toward forming a new cluster.
         var founders = _settings.MayFoundEnsemble ? _settings.Ensemble : [];
         _agreement = new(founders, _settings.Id, context.HardState.State.DiskId)
         {
@@ -81,7 +87,10 @@ internal sealed class Bootstrap(
             SendHello(peer, effects);
     }
 
-    /// <summary>Sends a hello with this member's identity. Before it belongs to an ensemble, its disk id must be durable first.</summary>
+    /// <summary>
+    /// Sends a hello with this server's identity. During bootstrap, nothing is sent until the disk id is durable, so that the announced id
+    /// survives a restart.
+    /// </summary>
     private void SendHello(ServerId to, Effects effects)
     {
         addresses.Ask(to, effects);
@@ -111,20 +120,21 @@ internal sealed class Bootstrap(
         HelloAt = hasNoLeader ? context.Now.Instant + _settings.ElectionTimeout : Instant.Never;
     }
 
-    /// <summary>Processes a link to another server that was established or lost.</summary>
+    /// <summary>Discards what is known about a peer when its link goes up or down, and sends a hello on a new link.</summary>
     public void LinkChanged(ServerId peer, bool isUp, Effects effects)
     {
         nonMembers.Forget(peer);
         _obstacles[peer.Value] = null;
         _hasInitialState[peer.Value] = false;
-        _agreement?.Forget(peer);   // that server may be wiped now, or may have had a wrong id
+        // The peer's last hello may be obsolete: it may since have been wiped, or may have been using the wrong server id.
+        _agreement?.Forget(peer);
         if (lifecycle.IsInEnsemble)
             _raft.Linked(peer, isUp, context.Now);
         if (isUp)
             SendHello(peer, effects);
     }
 
-    /// <summary>Processes a message by which servers find their ensemble. Returns false for all other messages.</summary>
+    /// <summary>Handles the bootstrap messages: hellos, join offers and address exchanges. Returns false for any other kind.</summary>
     public bool TryProcess(ServerId from, in PeerMessage message, Effects effects)
     {
         switch (message.Kind)
@@ -146,10 +156,11 @@ internal sealed class Bootstrap(
         }
     }
 
-    /// <summary>Processes the identity of another server, and what it says about its ensemble.</summary>
+    /// <summary>Handles a peer's hello, which announces its identity and the cluster that it belongs to, if any.</summary>
     private void HelloReceived(ServerId from, in PeerMessage message, Effects effects)
     {
-        addresses.Ask(from, effects);   // this server may not have been ready for the question when the link was established
+        // Repeat the address query, because the peer may not have been ready to answer when the link came up.
+        addresses.Ask(from, effects);
         if (lifecycle.IsInEnsemble)
             HelloReceivedInEnsemble(from, message, effects);
         else if (!context.HardState.IsWritten(HardStateChange.Ensemble))
@@ -190,7 +201,7 @@ internal sealed class Bootstrap(
         JoinEnsemble(message.Sender.Ensemble, membership, term, message.Sender.Format, $"Joined member {from}'s cluster:", effects);
     }
 
-    /// <summary>Processes the hello message of a server that belongs to an ensemble, as this one does.</summary>
+    /// <summary>Handles a hello when both the sender and this server already belong to a cluster.</summary>
     private void MemberHelloReceived(ServerId from, in PeerMessage message, MemberHello hello, Effects effects)
     {
         _raft.RecordMembershipOf(from, hello.Membership ?? Membership.Empty);
@@ -198,7 +209,9 @@ internal sealed class Bootstrap(
         if (contacts.HasNoLeader && hello.Membership is { } heard && _raft.Recognizes(from, message.Sender))
             contacts.Heard(heard);
         if (EnsembleId.IsProvisional(message.Sender.Ensemble) && !_raft.IsProvisional)
-            SendHello(from, effects);   // the sender accepts the final id only after a hello, and may have missed the first hello
+            // The sender still has the provisional cluster id of a takeover. It accepts the permanent id only after a hello, and may have
+            // missed the first one.
+            SendHello(from, effects);
     }
 
     /// <summary>
@@ -233,7 +246,7 @@ internal sealed class Bootstrap(
             TryStart(effects);
     }
 
-    /// <summary>Starts the ensemble if all configured members have agreed and the address of this one is known.</summary>
+    /// <summary>Forms the new cluster once all configured members have agreed and this member knows its own address.</summary>
     private void TryStart(Effects effects)
     {
         if (context.HardState.IsWritten(HardStateChange.Ensemble) || !_agreement!.IsComplete
@@ -251,7 +264,10 @@ internal sealed class Bootstrap(
                 effects);
     }
 
-    /// <summary>Records durably that this empty member waits for the initial state of another member, and then announces it.</summary>
+    /// <summary>
+    /// Persists this empty member's promise to wait for another member's restored or imported data, so that the cluster cannot start
+    /// without that data. The promise is announced once it is durable.
+    /// </summary>
     private void Promise(ServerId from, in LogPosition image, Effects effects)
     {
         if (context.HardState.IsWritten(HardStateChange.AwaitedState))
@@ -274,8 +290,8 @@ internal sealed class Bootstrap(
     }
 
     /// <summary>
-    /// Warns that another member is configured with different members. All configured members must have the same list to bootstrap an
-    /// ensemble. A server that joins later lists itself as well, and is a common cause.
+    /// Warns that a peer's configured member list differs from this server's, which prevents bootstrap. A common cause is a server that is
+    /// meant to join later, and lists itself in addition to the initial members.
     /// </summary>
     private void ReportOtherMembers(ServerId from) => ReportObstacle(from, ref _hasLoggedOtherMembers, LogSeverity.Warning,
         $"Cannot start a new cluster with member {from}, because its server lines differ. Use the same server lines on all members.");
@@ -295,7 +311,7 @@ internal sealed class Bootstrap(
     {
         contacts.Add(membership);
         if (membership.Find(_settings.Id)?.DiskId == 0)
-            return;   // the leader is about to append the disk id
+            return;   // no warning: this server is already listed, and the leader is about to record its disk id
         var howToAdd = _settings.MembersFile is { } file
             ? $"Autopilot will add it once its line is in {file} on a majority of the voters."
             : $"To add it, run this on member {from}'s host: quorate members add";
@@ -311,7 +327,7 @@ internal sealed class Bootstrap(
                 + $"Only a majority can accept this one. Run quorate status on member {from}'s host for the next steps.");
     }
 
-    /// <summary>Keeps an obstacle for reports, and logs the first one of its kind.</summary>
+    /// <summary>Records why bootstrap is blocked, for status reports. Each kind of obstacle is logged only once.</summary>
     private void ReportObstacle(ServerId from, ref bool isLogged, LogSeverity level, string obstacle)
     {
         _obstacles[from.Value] = obstacle;
@@ -323,9 +339,9 @@ internal sealed class Bootstrap(
     private void JoinEnsemble(ulong ensemble, Membership membership, Term term, uint format, string how, Effects effects)
     {
         _trace.Log(LogSeverity.Information, 0, $"{how} {membership}.");
-        // Drop a promise to wait for an initial state if it was written but never announced.
+        // If a promise to wait for restored data was written but never announced, no peer relies on it, so drop it.
         var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
-        // A restored state keeps its version, even if another member does not support it.
+        // Never lower the format version: restored data keeps its version, even if another member does not support it.
         var state = context.HardState.State with { Format = Math.Max(format, context.HardState.State.Format) };
         context.HardState.Write(
             HardStateChange.Ensemble,
@@ -347,7 +363,10 @@ internal sealed class Bootstrap(
                 $"Following member {from} until a reconfig adds this server to the cluster:", effects);
     }
 
-    /// <summary>Continues after a write of the superblock is durable: announces a promise, or takes part in the ensemble.</summary>
+    /// <summary>
+    /// Continues bootstrap after a superblock write is durable: announces the promise to wait for restored data, or starts Raft if the
+    /// write recorded the cluster id.
+    /// </summary>
     public void SuperblockDurable(Effects effects)
     {
         FinishPromise(effects);

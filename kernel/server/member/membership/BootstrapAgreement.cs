@@ -27,10 +27,10 @@ internal readonly record struct BootstrapStatus(LogPosition Image, bool HoldsIma
 /// <summary>The hello message of a member that belongs to no ensemble, as a view over its bytes.</summary>
 internal readonly ref struct BootstrapHello
 {
-    /// <summary>The newest format version that its program supports.</summary>
+    /// <summary>The newest format version that the sender's release supports.</summary>
     public required uint NewestFormat { get; init; }
     public required BootstrapStatus Status { get; init; }
-    /// <summary>The ids and roles of the members with which it would start an ensemble.</summary>
+    /// <summary>The ids and roles of the members in the sender's configuration, with which it would form a new cluster.</summary>
     public required ReadOnlySpan<byte> Members { get; init; }
 }
 
@@ -64,7 +64,7 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
 
     private readonly byte[] _configuredMembers = RosterOf(configured);
 
-    /// <summary>The status of this member. It must be durable.</summary>
+    /// <summary>The bootstrap status that this member announces. Set it only once it is durable, because peers rely on it.</summary>
     public BootstrapStatus OwnStatus { get; set; }
 
     /// <summary>Records the disk id and the hello message of a configured member.</summary>
@@ -78,7 +78,10 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     /// <summary>Forgets what a member has reported.</summary>
     public void Forget(ServerId member) => Record(member, 0, default);
 
-    /// <summary>Whether every configured member has reported the same initial state, or none, and one of them holds it.</summary>
+    /// <summary>
+    /// Whether the cluster can be formed: every configured member has reported, and either all are empty, or all name the same restored or
+    /// imported state and at least one has it on disk.
+    /// </summary>
     public bool IsComplete
     {
         get
@@ -94,13 +97,13 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
         }
     }
 
-    /// <summary>The ids of the configured members that have not reported yet.</summary>
+    /// <summary>The comma-separated ids of the configured members from which no bootstrap hello has arrived yet.</summary>
     public string Missing => IdsWhere(id => DiskIdOf(id) == 0);
 
-    /// <summary>The ids of the members that are known to hold an initial state, and do not only wait for one.</summary>
+    /// <summary>The comma-separated ids of the members known to have restored or imported data on disk.</summary>
     public string Holders => IdsWhere(id => StatusOf(id).HoldsImage);
 
-    /// <summary>Whether this member waits for an initial state, and all have reported that they hold none.</summary>
+    /// <summary>Whether bootstrap is stuck because this member waits for restored or imported data that no member holds anymore.</summary>
     public bool IsAbandoned => OwnStatus != BootstrapStatus.Empty && Missing is "" && Holders is "";
 
     /// <summary>The first membership of the new ensemble.</summary>
@@ -116,7 +119,10 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
         }
     }
 
-    /// <summary>Returns the newest format version that all configured members support, given that of this member.</summary>
+    /// <summary>
+    /// Returns the newest format version that all configured members support. <paramref name="newest"/> is the newest that this member
+    /// supports.
+    /// </summary>
     public uint CommonFormat(uint newest)
     {
         foreach (var member in configured)

@@ -3,8 +3,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The rule by which a server notices that its cluster has moved, or that it is a clone whose original may still run at the listed
-/// addresses (docs/design/membership.md#moves-and-clones).
+/// Detects that the addresses in a stored membership must not be used, because the cluster has moved or is a clone whose original may still
+/// be running there (docs/design/membership.md#moves-and-clones).
 /// </summary>
 internal static class ForeignListRule
 {

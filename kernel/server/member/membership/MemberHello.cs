@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>The hello message of a server that belongs to a cluster.</summary>
 /// <param name="LogEnd">The sender's <see cref="Raft.AnnouncedEnd"/>: 8 bytes, little-endian.</param>
-/// <param name="Membership">The newest membership in its log; null if a received one is malformed.</param>
+/// <param name="Membership">The latest membership in the sender's log; null if it could not be decoded.</param>
 internal readonly record struct MemberHello(LogIndex LogEnd, Membership? Membership)
 {
     /// <summary>Reads the body of a message; returns null if it is too short.</summary>
@@ -15,7 +15,7 @@ internal readonly record struct MemberHello(LogIndex LogEnd, Membership? Members
         return new(new(logEnd), Membership.TryDecode(body[sizeof(ulong)..], out var membership) ? membership : null);
     }
 
-    /// <summary>Replaces the content of a buffer by the body of the message.</summary>
+    /// <summary>Clears the given buffer and serializes this hello into it.</summary>
     public void Write(Arena body)
     {
         body.Clear();

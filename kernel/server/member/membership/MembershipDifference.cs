@@ -2,13 +2,13 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>How the wanted members differ from the present ones. Disk ids are not compared.</summary>
+/// <summary>The differences between the current membership and the desired one. Disk ids are not compared.</summary>
 internal sealed class MembershipDifference(Membership present, Membership wanted)
 {
     /// <summary>The desired servers that are not members yet.</summary>
     public List<Member> Joining => wanted.Members.FindAll(line => present.Find(line.Id) is null);
 
-    /// <summary>The members that are not wanted.</summary>
+    /// <summary>The current members that the desired membership omits.</summary>
     public List<Member> Leaving => present.Members.FindAll(member => wanted.Find(member.Id) is null);
 
     /// <summary>The observers that are to be voters.</summary>
@@ -27,7 +27,7 @@ internal sealed class MembershipDifference(Membership present, Membership wanted
     private static bool Differ(string one, string other) =>
         one.Length > 0 && other.Length > 0 && !Canonical(one).Equals(Canonical(other), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Strips a wildcard host, since it has several spellings.</summary>
+    /// <summary>Removes a wildcard host from an address, so that spellings such as 0.0.0.0 and [::] compare equal.</summary>
     private static string Canonical(string address)
     {
         var host = HostName.Of(address);

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that start or join an ensemble, change its members, and know their addresses.</summary>
+/// <summary>Creates and holds the components that bootstrap or join a cluster, change its membership, and track peer addresses.</summary>
 internal sealed class MembershipParts
 {
     public MembershipParts(ServerContext context, Lifecycle lifecycle, ProposalParts proposals)

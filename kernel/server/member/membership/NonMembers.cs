@@ -8,11 +8,13 @@ namespace Quorate.Kernel.Members;
 /// </summary>
 internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, Lifecycle lifecycle)
 {
-    private readonly ulong[] _diskIds = new ulong[byte.MaxValue + 1];   // disk ids that connected servers sent; 0 is unknown
+    private readonly ulong[] _diskIds = new ulong[byte.MaxValue + 1];   // the disk id that each peer sent, by peer id; 0 if unknown
     private readonly Instant[] _heardAt = new Instant[byte.MaxValue + 1];
     private readonly bool[] _hasRunSinceChange = new bool[byte.MaxValue + 1];
     private bool _mayHaveChanged;
-    private ulong _round;   // a confirmation round that began after the last change; 0 until a disk id is needed
+    // A ReadIndex round that started after the last Recheck, so that a response proves that the sender's disk id is current. It is 0 until
+    // one is requested.
+    private ulong _round;
 
     /// <summary>Records the disk id of the server that sent a frame.</summary>
     public void Remember(ServerId from, in PeerMessage message)
@@ -32,10 +34,13 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
         _round != 0 && message.Kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && message.Term == raft.Term
         && AppendResponse.Read(message.Body).Round >= _round;
 
-    /// <summary>Forgets the disk id of a server, since its link has changed.</summary>
+    /// <summary>Clears a peer's disk id when its link goes up or down, since the peer may reconnect with a different disk.</summary>
     public void Forget(ServerId peer) => _diskIds[peer.Value] = 0;
 
-    /// <summary>Looks for non-members again, since the leader or the membership has changed, or a reconfig has arrived.</summary>
+    /// <summary>
+    /// Schedules a new scan for connected non-members, and requires fresh proof of their disk ids. Called when the leader or the membership
+    /// changes, or a reconfig arrives.
+    /// </summary>
     public void Recheck()
     {
         _mayHaveChanged = true;
@@ -58,14 +63,15 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
     }
 
     /// <summary>
-    /// Returns the disk id of a server that is empty, or has responded to a round since <see cref="Recheck"/>; otherwise 0. Any other frame
-    /// may come from a disk that the operator has just wiped, even if it arrives later.
+    /// Returns a server's disk id if it is known to be current; otherwise 0. It is current if, since <see cref="Recheck"/>, the server has
+    /// reported an empty disk or answered a new confirmation round. Any other frame may have been sent just before the operator wiped the
+    /// disk.
     /// </summary>
     public ulong DiskIdSinceChange(ServerId id) => _hasRunSinceChange[id.Value] ? PresentDiskId(id) : 0;
 
     /// <summary>
-    /// Adds connected non-members to the replication. Waits for a pending membership change: if the removal of a member were undone, its id
-    /// must not belong to another server.
+    /// Starts replicating to connected non-members. This waits while a membership change is in progress: an uncommitted removal can be
+    /// undone, and the member's id must not have been given to another server by then.
     /// </summary>
     public void Replicate()
     {
@@ -78,7 +84,8 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
     }
 
     /// <summary>
-    /// Sends a join offer to an empty server. It includes the disk id, so that a later server at that address cannot accept it.
+    /// Invites an empty server to follow this cluster. The offer names the recipient's disk id, so that another server that later takes
+    /// over the address cannot accept it.
     /// </summary>
     public void OfferToJoin(ServerId to, ulong diskId, Effects effects)
     {

@@ -2,10 +2,10 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The membership that a reconfig requests, checked against the present one. Its servers may be unreachable.</summary>
+/// <summary>Computes and validates the membership that a reconfig requests. It does not check that the servers are reachable.</summary>
 /// <remarks>
-/// A member that stays has its present disk id here, also with another role or another address. The disk id of a joining server is 0.
-/// The order of the checks is visible to clients, because it decides which error they get (docs/semantics.md#reconfig).
+/// An existing member keeps its disk id, even if its role or address changes. A joining server has disk id 0. The order of the checks is
+/// visible to clients, because it decides which error they get (docs/semantics.md#reconfig).
 /// </remarks>
 internal sealed class Reconfiguration
 {
@@ -15,13 +15,16 @@ internal sealed class Reconfiguration
     /// <summary>The requested members; the disk ids of joining servers are 0. Meaningless if the request was refused.</summary>
     public IReadOnlyList<ServerSpec> Servers => new List<ServerSpec>(_servers.Values);
 
-    /// <summary>The reason for a refusal, for the log, if there is more to say than the error.</summary>
+    /// <summary>Why the reconfig was rejected, for the server log; null if there is nothing to add to the error code.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>Whether the request accepts a new disk of a member.</summary>
+    /// <summary>Whether the reconfig asks to readmit the given member with a new disk.</summary>
     public bool HasNewDisk(ServerId id) => _hasNewDisk[id.Value];
 
-    /// <summary>Returns a membership with servers added or replaced, and members removed; null if no reconfig could lead to it.</summary>
+    /// <summary>
+    /// Returns the membership that results from adding or updating <paramref name="joining"/> and removing <paramref name="leaving"/>; null
+    /// if it would have conflicting addresses or an invalid size.
+    /// </summary>
     public static Membership? Apply(Membership now, List<ServerSpec> joining, List<Member> leaving)
     {
         var change = new Reconfiguration();
@@ -38,8 +41,8 @@ internal sealed class Reconfiguration
     public bool ChangesMembersOrRoles(Membership now) => _servers.Count != now.Members.Count || now.Members.Exists(
         member => !_servers.TryGetValue(member.Id.Value, out var server) || server.IsObserver != now.IsObserver(member.Id));
 
-    /// <summary>Checks a request.</summary>
-    /// <param name="now">The membership in force.</param>
+    /// <summary>Parses and validates a reconfig request, and stores the resulting members in <c>Servers</c>.</summary>
+    /// <param name="now">The current membership.</param>
     /// <param name="request">The decoded request.</param>
     /// <param name="votersMin">The smallest allowed number of voters.</param>
     public ErrorCode Read(Membership now, in ReconfigRequest request, int votersMin)
@@ -60,7 +63,7 @@ internal sealed class Reconfiguration
         return Refusal is null && HasValidSize(now, votersMin) ? ErrorCode.Ok : ErrorCode.BadArguments;
     }
 
-    /// <summary>Returns the membership, once the disk ids of all members are known.</summary>
+    /// <summary>Builds the requested membership, with the disk ids that the given function supplies.</summary>
     /// <param name="diskIdOf">Returns the disk id with which a server is added.</param>
     public Membership With(Func<ServerSpec, ulong> diskIdOf)
     {
@@ -92,7 +95,7 @@ internal sealed class Reconfiguration
         foreach (var text in lines.Split([',', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             if (text.StartsWith("version=", StringComparison.Ordinal))
-                continue;   // of a configuration that was read and is sent back
+                continue;   // a client may send back the content of /zookeeper/config, including its version line
             if (text.EndsWith('='))
             {
                 var renewError = Renew(text[..^1], now);
@@ -134,8 +137,8 @@ internal sealed class Reconfiguration
     }
 
     /// <summary>
-    /// Describes a peer address that two members have, or that is also a client address; null if there is none. Several members may have
-    /// the same client address, as behind a load balancer.
+    /// Returns an error message if two members share a peer address, or a peer address is also a client address; otherwise null. Members
+    /// may share a client address, for example behind a load balancer.
     /// </summary>
     private string? FindAddressConflict()
     {
@@ -145,13 +148,13 @@ internal sealed class Reconfiguration
         foreach (var (_, server) in _servers)
         {
             if (server.Member.PeerAddress.Length == 0)
-                continue;   // a move has left this member without an address
+                continue;   // the cluster was moved to other hosts, and this member's new address is not known yet
             var (host, peerPort, electionPort) = Parts(server.Member.PeerAddress);
             if (!places.Add($"{host}:{peerPort}") || (electionPort != peerPort && !places.Add($"{host}:{electionPort}")))
                 conflict = $"server.{server.Member.Id}={server.Member.PeerAddress} has the same port as another member on this host. "
                     + "Use a separate port for each member";
             var client = server.Member.ClientAddress;
-            // An unspecified client address stands for the host of the member.
+            // For this check, a wildcard client host such as 0.0.0.0 means the host of the member's peer address.
             var clientHost = HostName.Of(client);
             if (HostName.IsUnspecified(clientHost))
                 client = host + client[clientHost.Length..];
@@ -169,7 +172,9 @@ internal sealed class Reconfiguration
         return peer < 0 ? (address, "", "") : (address[..peer], address[(peer + 1)..election], address[(election + 1)..]);
     }
 
-    /// <summary>Returns whether the membership, and the joint one that leads to it, fit into a superblock.</summary>
+    /// <summary>
+    /// Returns whether the new membership is within the voter limit, and the intermediate joint membership fits into the superblock.
+    /// </summary>
     private bool IsWithinBounds(Membership now)
     {
         var length = 0;

@@ -47,8 +47,9 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
     }
 
     /// <summary>
-    /// Returns the lines of a configuration, sorted by id, with a line end after each. The role is always written. Client addresses are
-    /// written only if all members have one: Curator replaces its servers by those that it finds here, however few they are.
+    /// Formats a membership as the <c>server.N</c> lines of /zookeeper/config, sorted by id, each with its role and a newline. Client
+    /// addresses are included only if every member has one, because Curator replaces its connection string with the addresses that it finds
+    /// there, even if they are incomplete.
     /// </summary>
     public static byte[] Lines(Membership membership)
     {
@@ -57,7 +58,7 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
         foreach (var member in membership.Members)
         {
             if (member.PeerAddress.Length == 0)
-                continue;   // the only member, or one that a move has left behind
+                continue;   // a single server may have no address, and so may a member after the cluster was moved
             text.Append(Prefix).Append(member.Id).Append('=').Append(member.PeerAddress);
             text.Append(membership.IsObserver(member.Id) ? ":observer" : ":participant");
             if (hasClientAddresses)
@@ -96,7 +97,7 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
         return true;
     }
 
-    /// <summary>Splits a text at its colons. The host comes first, and may contain colons only in brackets.</summary>
+    /// <summary>Splits an address at its colons into the host and the remaining fields. An IPv6 host must be in brackets.</summary>
     private static bool TryFields(string text, out string host, out string[] rest)
     {
         text = text.Trim();

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Members;
 
 internal sealed partial class FairProposalQueue
 {
-    /// <summary>Checks the counters, and that each origin with a waiting proposal has exactly one turn.</summary>
+    /// <summary>Checks the counters, and that each member with a queued proposal appears exactly once in the round-robin order.</summary>
     public void CheckInvariants()
     {
         var forwarded = 0;

@@ -5,10 +5,10 @@ namespace Quorate.Kernel.Members;
 /// entry each, so that no member can starve the others.
 /// </summary>
 /// <remarks>
-/// The proposals of a member stay in order, because the machine accepts them only in order. The queue is only in memory: if this member
-/// stops leading, the forwarding members send their proposals to the next leader.
+/// Each member's proposals stay in order, because the state machine rejects them out of order. The queue is only in memory: if this member
+/// loses leadership, the forwarding members resend their proposals to the next leader.
 /// </remarks>
-/// <param name="self">This member, which stands for the <see cref="Frontend.ConnectionsWaitingToPropose"/> of its own clients.</param>
+/// <param name="self">This member's id. Its turn goes to the local clients in <see cref="Frontend.ConnectionsWaitingToPropose"/>.</param>
 /// <param name="bytesMax">The per-member queue limit in bytes. At the limit, that member's proposals are rejected.</param>
 internal sealed partial class FairProposalQueue(ServerId self, long bytesMax)
 {
@@ -47,7 +47,7 @@ internal sealed partial class FairProposalQueue(ServerId self, long bytesMax)
         return true;
     }
 
-    /// <summary>Queues this member's own clients for one proposal.</summary>
+    /// <summary>Gives the leader's own clients one turn in the round-robin order, unless they already have one.</summary>
     public void EnqueueSelf()
     {
         if (!_isSelfQueued)
@@ -55,7 +55,9 @@ internal sealed partial class FairProposalQueue(ServerId self, long bytesMax)
         _isSelfQueued = true;
     }
 
-    /// <summary>Takes the next proposal, which may be one of this member's own clients; returns false if there is none.</summary>
+    /// <summary>
+    /// Takes the next turn: either a forwarded proposal, or a turn for the leader's own clients. Returns false if the queue is empty.
+    /// </summary>
     /// <param name="command">
     /// The proposal of another member; empty if this member's own clients are next. Valid until the next <see cref="TryEnqueue"/>.
     /// </param>
@@ -83,7 +85,7 @@ internal sealed partial class FairProposalQueue(ServerId self, long bytesMax)
         return true;
     }
 
-    /// <summary>Clears the queue, because this member no longer leads or leads another term.</summary>
+    /// <summary>Discards all queued proposals when the leader or the term changes.</summary>
     public void Clear()
     {
         Array.Clear(_forwarded);

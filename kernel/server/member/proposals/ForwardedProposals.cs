@@ -3,15 +3,15 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Proposals forwarded to the leader. Each is kept until it is applied, and sent again, in order, when it may have been lost
-/// (docs/design/proposals.md#forwarded-proposals). The machine skips duplicates.
+/// The queue of proposals that this member forwards to the leader. Each is kept until it is applied, and is resent in order if it may have
+/// been lost (docs/design/proposals.md#forwarded-proposals). The state machine skips duplicates.
 /// </summary>
 /// <remarks>
-/// Proposals are identified by tickets, which increase as long as this member runs. Proposals that this member makes as leader are in its
-/// own log and are not kept here. If another leader truncates them, they return here in their old order (<see cref="TakeBack"/>).
+/// Each proposal has a ticket, a number that increases for the lifetime of the process. Proposals that this member makes as leader go
+/// straight into its log. They enter this queue, in their original order, only if a later leader truncates them (<see cref="TakeBack"/>).
 /// <para>
-/// The number of proposals that are not yet in this member's log is limited. Further requests wait with their connections, which are queued
-/// fairly: proposals in this queue are sent in order, so a new session would have to wait for all of them.
+/// Only a limited number of proposals may be missing from this member's log. Further requests wait on their connections, which take turns.
+/// This queue is strictly FIFO, so a long one would make a new session wait behind the whole backlog.
 /// </para>
 /// </remarks>
 internal sealed partial class ForwardedProposals(Limits limits)
@@ -26,7 +26,9 @@ internal sealed partial class ForwardedProposals(Limits limits)
         public ulong Before;   // the ticket of the session's previous proposal, if it is still kept
         public byte[] Command;
         public bool IsDone;
-        /// <summary>The proposal is in this member's log: only another leader can truncate it.</summary>
+        /// <summary>
+        /// Whether the proposal has reached this member's log. If so, it can be lost only if a new leader truncates the log.
+        /// </summary>
         public bool IsLogged;
 
         public readonly bool IsUnderWay => !IsDone && !IsLogged;
@@ -38,12 +40,12 @@ internal sealed partial class ForwardedProposals(Limits limits)
     private ulong _ticketsAfter, _lastTicket;
     private long _bytes;
     /// <summary>
-    /// The maximum number of proposals that are not in the log yet. It is small compared with the log; otherwise proposals would wait
-    /// longer here than there.
+    /// The maximum number of queued proposals that have not reached the log yet. It is a small fraction of the in-memory log's capacity, so
+    /// that proposals do not spend longer in this queue than in the log.
     /// </summary>
     private readonly int _unloggedMax = Math.Max(UnloggedMin, limits.LogRingEntries / RingShare);
-    private int _sent;   // the number of oldest proposals sent to the current leader
-    private int _logged; // the number of oldest proposals that are in the log, or done
+    private int _sent;   // how many proposals at the head of the queue have been sent to the current leader
+    private int _logged; // how many proposals at the head of the queue are in the log or finished
     private int _unlogged;
     private long _unloggedBytes;
     private ulong _missedThrough;
@@ -56,10 +58,12 @@ internal sealed partial class ForwardedProposals(Limits limits)
 
     public bool IsEmpty => _proposals.Count == 0;
 
-    /// <summary>Whether a proposal is not in the log yet.</summary>
+    /// <summary>Whether any proposal is still in flight, meaning that it has not appeared in this member's log yet.</summary>
     public bool IsUnderWay => _unlogged > 0;
 
-    /// <summary>The start of the resend timer: when the oldest unlogged proposal became the oldest, or was last resent.</summary>
+    /// <summary>
+    /// When the resend timer started. It restarts on each resend, and whenever the oldest in-flight proposal reaches the log.
+    /// </summary>
     public Instant Since { get; private set; } = Instant.Never;
 
     /// <summary>Restarts <see cref="Since"/> without sending anything again.</summary>
@@ -68,7 +72,7 @@ internal sealed partial class ForwardedProposals(Limits limits)
     /// <summary>Starts ticket numbering after the given number.</summary>
     public void BeginTicketsAfter(ulong number) => _ticketsAfter = _lastTicket = number;
 
-    /// <summary>Returns whether <see cref="NextTicket"/> has returned a ticket.</summary>
+    /// <summary>Returns whether the given ticket number was issued by this process's <see cref="NextTicket"/>.</summary>
     public bool HasIssued(ulong ticket) => ticket > _ticketsAfter && ticket <= _lastTicket;
 
     public ulong NextTicket() => ++_lastTicket;
@@ -95,14 +99,14 @@ internal sealed partial class ForwardedProposals(Limits limits)
         _proposals[position].IsLogged = true;
         CountUnlogged(_proposals[position].Command, -1);
         if (position != _logged)
-            return;   // an earlier proposal is missing, and its time continues
+            return;   // an earlier proposal has not reached the log, so keep its resend timer running
         Since = now;
         PassLogged();
     }
 
     /// <summary>
-    /// Takes back an entry that this member proposed as leader and that was truncated from the log. The next <see cref="Resend"/> puts it
-    /// back in the order of tickets.
+    /// Requeues a command that this member appended as leader and that is being truncated from the log. The next <see cref="Resend"/>
+    /// merges it into the queue in ticket order.
     /// </summary>
     public void TakeBack(byte[] command)
     {
@@ -111,7 +115,7 @@ internal sealed partial class ForwardedProposals(Limits limits)
             _takenBack.Add(taken);
     }
 
-    /// <summary>Removes a proposal that was applied or finally refused. Returns its length; 0 if it is not in the queue.</summary>
+    /// <summary>Removes a proposal that was applied or permanently rejected. Returns its length, or 0 if it was not queued.</summary>
     public int Applied(ulong ticket)
     {
         var position = Find(ticket);
@@ -123,7 +127,10 @@ internal sealed partial class ForwardedProposals(Limits limits)
         return length;
     }
 
-    /// <summary>Drops the proposals of an attachment that has ended, because they would be refused.</summary>
+    /// <summary>
+    /// Drops the proposals that a session made on connections up to the given attachment number. The session has since reconnected or
+    /// ended, so the state machine would reject them.
+    /// </summary>
     public void Drop(SessionId session, uint throughAttachment)
     {
         for (var at = Find(_newest.GetValueOrDefault(session)); at >= 0; at = Find(_proposals[at].Before))
@@ -133,8 +140,9 @@ internal sealed partial class ForwardedProposals(Limits limits)
     }
 
     /// <summary>
-    /// Handles a proposal that was skipped because an earlier one is missing: sends all proposals again. Proposals queued before that show
-    /// the same gap and do not cause another resend. If they are skipped again, a timeout or the next leader causes the resend.
+    /// Resends all proposals after the state machine skipped one because its predecessor was missing. Proposals that are already queued may
+    /// hit the same gap, so they do not trigger another resend. If the resent copies are skipped too, the resend timer or a leader change
+    /// retries them.
     /// </summary>
     public void GapFound(ulong ticket, Instant now)
     {
@@ -149,7 +157,7 @@ internal sealed partial class ForwardedProposals(Limits limits)
         _missedThrough = _lastTicket;
     }
 
-    /// <summary>Sends all proposals again, from the oldest on: the log of another leader may lack them.</summary>
+    /// <summary>Marks all proposals for resending, even those in this member's log, because a new leader's log may lack them.</summary>
     public void Resend(Instant now)
     {
         for (var i = 0; i < _proposals.Count; i++)
@@ -197,7 +205,7 @@ internal sealed partial class ForwardedProposals(Limits limits)
         return false;
     }
 
-    /// <summary>Clears the queue. The connections that waited for the proposals are closed.</summary>
+    /// <summary>Discards all proposals. The caller is responsible for closing the client connections that wait for them.</summary>
     public void Clear()
     {
         _proposals.Clear();
@@ -218,7 +226,8 @@ internal sealed partial class ForwardedProposals(Limits limits)
 
     private void Add(Proposal proposal)
     {
-        // Leave handshakes out of the per-session list. They are never dropped, and each applied one would have to scan all the others.
+        // Leave handshake proposals (attachment 0) out of the per-session list. Drop never removes them, and would otherwise scan all of a
+        // session's pending handshakes each time one is applied.
         if (proposal.Attachment != 0)
         {
             proposal.Before = _newest.GetValueOrDefault(proposal.Session);
@@ -230,7 +239,10 @@ internal sealed partial class ForwardedProposals(Limits limits)
             CountUnlogged(proposal.Command, 1);
     }
 
-    /// <summary>Merges the proposals that were taken back into the queue, in one pass over both. A log may hold a proposal twice.</summary>
+    /// <summary>
+    /// Merges the proposals rescued from a truncated log into the queue, in ticket order. Duplicates are skipped, since a resent proposal
+    /// can appear in the log twice.
+    /// </summary>
     private void Merge()
     {
         _takenBack.Sort(static (one, other) => one.Ticket.CompareTo(other.Ticket));
@@ -264,7 +276,8 @@ internal sealed partial class ForwardedProposals(Limits limits)
     {
         if (_proposals.Count == 0 || ticket < _proposals[0].Ticket)
             return -1;
-        // Tickets increase, and only proposals that this member made as leader are missing between them. So the position is usually exact.
+        // Tickets are consecutive, except for those that this member used as leader. So try the offset from the first ticket, and fall back
+        // to binary search.
         var place = (int)Math.Min((ulong)_proposals.Count - 1, ticket - _proposals[0].Ticket);
         if (_proposals[place].Ticket == ticket)
             return place;

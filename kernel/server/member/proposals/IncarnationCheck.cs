@@ -4,15 +4,15 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Detects proposals that another process made under this server's id, which would make the state machine skip this process's proposals.
-/// They come from runs lost in a disk rollback (docs/design/proposals.md#starts-that-a-disk-has-forgotten), or from a joiner with a
-/// different disk.
+/// Detects log entries that another process proposed under this server's id, which would make the state machine skip this process's
+/// proposals. The other process is either an earlier run that a rolled-back disk has no record of
+/// (docs/design/proposals.md#starts-that-a-disk-has-forgotten), or a joining server with the same id and a different disk.
 /// </summary>
 internal sealed class IncarnationCheck(ServerContext context, Lifecycle lifecycle, ProposalForwarder forwarder, Proposer proposer)
 {
     /// <summary>
-    /// Begins a new incarnation if another process proposed a command under the present one or a later one. Call it before the command is
-    /// applied, so that no client gets its result.
+    /// Starts a new incarnation if the command reveals a disk rollback: another process proposed it with this disk id and an equal or
+    /// higher start count. Call this before applying the command, so that its result is not sent to one of this process's clients.
     /// </summary>
     public void RestartIfForgotten(in Command command, Effects effects)
     {

@@ -4,7 +4,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Entries that the leader appends because of time alone: for expired sessions, empty containers and expired TTL znodes.</summary>
+/// <summary>Appends the leader's timer-driven entries, which expire sessions and delete empty containers and expired TTL znodes.</summary>
 internal sealed partial class LeaderHousekeeping(ServerContext context, Lifecycle lifecycle, ServingRules servingRules, Proposer proposer)
 {
     private readonly Raft _raft = context.Raft;
@@ -25,7 +25,9 @@ internal sealed partial class LeaderHousekeeping(ServerContext context, Lifecycl
         }
     }
 
-    /// <summary>Begins to serve as the leader, after its no-op entry was applied.</summary>
+    /// <summary>
+    /// Starts the session timers and container cleanup, and begins serving, once this leader has applied its no-op entry.
+    /// </summary>
     public void Begin()
     {
         Invariant.Holds(context.Machine.AppliedTerm == _raft.Term);
@@ -34,7 +36,10 @@ internal sealed partial class LeaderHousekeeping(ServerContext context, Lifecycl
         servingRules.BeginAsLeader();
     }
 
-    /// <summary>Appends the entries about sessions that are due, after the inputs of a batch.</summary>
+    /// <summary>
+    /// Appends entries for sessions that have timed out or gone silent. Call it after the batch's inputs are processed, so that pings in
+    /// the batch count.
+    /// </summary>
     public void ExpireSessions(QueuedInputs queuedInputs)
     {
         context.Front.Expiry.AppliedThrough(_raft.Applied);
@@ -73,13 +78,17 @@ internal sealed partial class LeaderHousekeeping(ServerContext context, Lifecycl
         }
     }
 
-    /// <summary>Records a session's silence in the log, so that it survives this leader (docs/design.md#silence-in-the-log).</summary>
+    /// <summary>
+    /// Records in the log how long a session has been silent, so that a leader change does not restart its full timeout
+    /// (docs/design.md#silence-in-the-log).
+    /// </summary>
     private void ProposeSilence(SessionId session, TimeSpan silence)
     {
         var sessions = context.Machine.Sessions;
         var row = sessions.Find(session);
         var kind = context.Front.Expiry.IsPostponed(row) ? CommandKind.Postponed : CommandKind.Silent;
-        // The timers must agree with the log: only a postponement records silence for a session that is already marked silent.
+        // Check that the session timers agree with the log: a session that is already marked silent must not get a second Silent entry,
+        // only a Postponed one.
         Invariant.Holds(kind == CommandKind.Postponed || _raft.UnappliedCount > 0 || sessions[row].SilentMilliseconds == 0);
         Span<byte> milliseconds = stackalloc byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(milliseconds, (int)silence.TotalMilliseconds);
@@ -99,7 +108,7 @@ internal sealed partial class LeaderHousekeeping(ServerContext context, Lifecycl
                 continue;
             var command = DeletionOf(slot);
             if (!MayDelete(CommandCodec.Length(command)))
-                continue;   // the next round finds it again
+                continue;   // no log space now; the cleaner's next scan finds this znode again
             proposer.Propose(command);
             cleaner.Proposed(context.Now);
         }

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Members;
 
 internal sealed partial class LogWriter
 {
-    /// <summary>Checks that the journal and consensus agree on the end of the log, and on its durable part.</summary>
+    /// <summary>Checks that the journal and Raft agree on the last log index and the last flushed index.</summary>
     public void CheckInvariants()
     {
         Invariant.Holds(_written == _raft.Log.Last);

@@ -13,14 +13,14 @@ internal sealed partial class LogWriter(ServerContext context, ProposalForwarder
     public Instant Deadline => MayWrite ? context.Journal.Deadline : Instant.Never;
 
     /// <summary>
-    /// Whether the superblock allows new records. A new format version must be durable first, to lock out older binaries
-    /// (docs/design/storage.md#format-versions). Writes also wait while a received snapshot is installed, because the next segment belongs
-    /// to the log after that snapshot.
+    /// Whether the journal may be written now. A new format version must first be durable in the superblock, to lock out older binaries
+    /// (docs/design/storage.md#format-versions). Writes also wait while a snapshot from the leader is being installed, because the next
+    /// journal segment is reserved for the entries after that snapshot.
     /// </summary>
     private bool MayWrite =>
         context.HardState.IsDurable(HardStateChange.Format) && !context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
-    /// <summary>Continues after the last entry that recovery found, or that a received snapshot contains.</summary>
+    /// <summary>Sets the index after which journal writes resume, following recovery or the installation of a snapshot.</summary>
     public void ContinueAfter(LogIndex last) => _written = last;
 
     /// <summary>Writes the entries appended in this batch in one request.</summary>
@@ -52,8 +52,8 @@ internal sealed partial class LogWriter(ServerContext context, ProposalForwarder
     }
 
     /// <summary>
-    /// Treats appended entries as flushed while few bytes are unflushed (forceSync=no). The journal is updated first, because a counted
-    /// entry is applied and may then be dropped from memory. Beyond the limit and during a stop, entries wait for the disk.
+    /// With forceSync=no, reports entries to Raft as flushed without waiting for the disk, unless too many bytes are unflushed or the
+    /// server is stopping. The entries are handed to the journal first, because once reported they may be applied and evicted from memory.
     /// </summary>
     public void CountUnflushed()
     {
@@ -64,7 +64,7 @@ internal sealed partial class LogWriter(ServerContext context, ProposalForwarder
             _raft.Flushed(_raft.Log.Last, _raft.Log.LastTerm);
     }
 
-    /// <summary>Processes a disk completion.</summary>
+    /// <summary>Handles a completed journal write or flush, and tells Raft how far the log is durable.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome)
     {
         var journal = context.Journal;

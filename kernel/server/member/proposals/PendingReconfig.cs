@@ -1,21 +1,24 @@
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The reconfig that the leader has yet to decide. It waits while servers that are to join connect and catch up, as long as they progress.
-/// Then it waits for the responses to a confirmation round.
+/// A reconfig request that the leader has not yet accepted or rejected. The leader first waits for joining servers to connect and catch up,
+/// as long as they make progress. It then runs a confirmation round to check that enough voters are alive.
 /// </summary>
 internal sealed class PendingReconfig(Settings settings)
 {
     /// <summary>The number of election timeouts without progress after which the leader no longer waits for a joining server.</summary>
     private const int JoinElectionTimeouts = 4;
 
-    private ulong _joinersProgress;   // the sum of the joining servers' log ends when last checked
+    private ulong _joinersProgress;   // the sum of the joining servers' match indexes at the last check
     private Instant _waitsUntil = Instant.Never, _roundUntil;
 
-    /// <summary>The command; null if there is none.</summary>
+    /// <summary>The encoded reconfig command; null if no reconfig is pending.</summary>
     public byte[]? Command { get; private set; }
 
-    /// <summary>Whether nothing else is appended until the log is applied, because the decision must follow all earlier entries.</summary>
+    /// <summary>
+    /// Whether other proposals are paused so that the log can drain. The leader can decide a reconfig only after all earlier entries are
+    /// applied.
+    /// </summary>
     public bool StopsProposals { get; private set; }
 
     /// <summary>Whether the leader has yet to check the servers named in the request.</summary>
@@ -24,14 +27,17 @@ internal sealed class PendingReconfig(Settings settings)
     /// <summary>The confirmation round that the voters must respond to before the change begins; 0 until it is requested.</summary>
     public ulong Round { get; private set; }
 
-    /// <summary>Returns when the present wait ends; never if that has passed.</summary>
+    /// <summary>
+    /// Returns when the wait for joining servers or for the confirmation round times out; <c>Never</c> if no reconfig is pending or that
+    /// time has passed.
+    /// </summary>
     public Instant Deadline(Instant now)
     {
         var end = Round == 0 ? _waitsUntil : _roundUntil;
         return Command is not null && end > now ? end : Instant.Never;
     }
 
-    /// <summary>Begins to wait for a decision.</summary>
+    /// <summary>Stores a new reconfig command, and starts the timeout for its joining servers.</summary>
     public void Begin(ReadOnlySpan<byte> command, Instant now)
     {
         Command = command.ToArray();
@@ -55,16 +61,19 @@ internal sealed class PendingReconfig(Settings settings)
         _roundUntil = until;
     }
 
-    /// <summary>Discards the round when the reconfig must wait for something else, because its responses would be stale by then.</summary>
+    /// <summary>
+    /// Discards the confirmation round when the reconfig must wait for something else. After that wait, the responses would no longer prove
+    /// that the voters are alive.
+    /// </summary>
     public void ForgetRound() => Round = 0;
 
-    /// <summary>Returns whether the time for the responses to the round is over.</summary>
+    /// <summary>Returns whether the confirmation round has timed out.</summary>
     public bool IsRoundOverdue(Instant now) => Round != 0 && now >= _roundUntil;
 
     public void End() => Command = null;
 
-    /// <summary>Prolongs the wait for joining servers if their logs have grown.</summary>
-    /// <param name="progress">The sum of the log ends of the servers that are behind.</param>
+    /// <summary>Extends the timeout for joining servers if they have replicated more entries since the last call.</summary>
+    /// <param name="progress">The sum of the match indexes of the joining servers that are still catching up.</param>
     /// <param name="now">The time.</param>
     public void RecordProgress(ulong progress, Instant now)
     {
@@ -73,7 +82,7 @@ internal sealed class PendingReconfig(Settings settings)
         _joinersProgress = progress;
     }
 
-    /// <summary>Returns whether the time for the joining servers is over.</summary>
+    /// <summary>Returns whether the wait for joining servers to catch up has timed out.</summary>
     public bool IsJoinOverdue(Instant now) => now >= _waitsUntil;
 
     private TimeSpan JoinTimeout => JoinElectionTimeouts * settings.ElectionTimeout;

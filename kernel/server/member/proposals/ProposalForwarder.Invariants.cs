@@ -2,7 +2,10 @@ namespace Quorate.Kernel.Members;
 
 internal sealed partial class ProposalForwarder
 {
-    /// <summary>Checks that only a refusal delays a proposal, and that a lost one will be sent again.</summary>
+    /// <summary>
+    /// Checks that proposals stay unsent only during the backoff after a rejection by the leader, and that a resend timer is running for
+    /// those in flight.
+    /// </summary>
     public void CheckInvariants()
     {
         var now = context.Now.Instant;

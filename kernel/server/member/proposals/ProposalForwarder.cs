@@ -5,17 +5,20 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The proposals of this member that are not applied yet. They are forwarded to the leader, and again after a loss, until this member
-/// applies them (docs/design/proposals.md#forwarded-proposals).
+/// Forwards this member's proposals to the leader, and resends any that may have been lost, until this member has applied them
+/// (docs/design/proposals.md#forwarded-proposals).
 /// </summary>
 internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle lifecycle, OperatorWarnings warnings)
 {
-    /// <summary>No process uses this many tickets in a millisecond.</summary>
+    /// <summary>
+    /// Scales the startup time into the first proposal ticket number. No process issues tickets this fast, so a later process starts above
+    /// all tickets of an earlier one.
+    /// </summary>
     private const ulong TicketsPerMillisecond = 1 << 20;
 
     private readonly Raft _raft = context.Raft;
     private readonly ForwardedProposals _proposals = new(context.Limits);
-    private Instant _sendAt = Instant.Origin;   // the earliest time to send again after a refusal
+    private Instant _sendAt = Instant.Origin;   // the end of the backoff after the leader rejected proposals
 
     /// <summary>Whether proposals wait to be sent.</summary>
     public bool HasUnsent => _proposals.HasUnsent;
@@ -25,13 +28,13 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         lifecycle.IsServing && context.Leader.IsAnother && _proposals.HasRoom &&
         context.HardState.IsDurable(HardStateChange.Start);
 
-    /// <summary>When outstanding proposals are sent again. Proposals in this leader's own log are not lost.</summary>
+    /// <summary>When to next send or resend proposals; <c>Never</c> if none needs it, or there is no remote leader to send to.</summary>
     public Instant Deadline =>
         _proposals.IsEmpty || !context.Leader.IsAnother ? Instant.Never
         : _proposals.HasUnsent ? Instant.Later(_sendAt, context.Now.Instant)
         : _proposals.IsUnderWay ? _proposals.Since + _raft.ElectionTimeout : Instant.Never;
 
-    /// <summary>The number of proposals visited so far, for the simulator.</summary>
+    /// <summary>The number of queue items accessed so far, which the simulator uses as a measure of CPU work.</summary>
     public long Visits => _proposals.Visits;
 
     public int Count => _proposals.Count;
@@ -44,11 +47,11 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     /// </summary>
     public void Start() => _proposals.BeginTicketsAfter((ulong)context.Now.Wall.Milliseconds * TicketsPerMillisecond);
 
-    /// <summary>Returns whether this process has proposed a command in its present incarnation.</summary>
+    /// <summary>Returns whether the given command was proposed by this process in its current incarnation.</summary>
     public bool IsOwn(in Command command) =>
         command.Origin == context.Settings.Id && command.Incarnation == context.Incarnation && _proposals.HasIssued(command.Ticket);
 
-    /// <summary>Returns the number for the next proposal of this member.</summary>
+    /// <summary>Issues the ticket number that identifies this member's next proposal.</summary>
     public ulong NextTicket() => _proposals.NextTicket();
 
     /// <summary>Adds a proposal. It is sent at the end of the batch.</summary>
@@ -60,7 +63,7 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         _proposals.Enqueue(bytes, context.Now.Instant);
     }
 
-    /// <summary>Takes the next unsent proposal. A member that became the leader proposes it itself.</summary>
+    /// <summary>Takes the next unsent proposal, so that this member can append it directly now that it is the leader.</summary>
     public bool TryTake(out ReadOnlySpan<byte> command) => _proposals.TryTake(out command);
 
     /// <summary>Sends the proposals that have not been sent yet.</summary>
@@ -69,8 +72,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         if (_proposals.IsEmpty || !context.Leader.IsAnother)
             return;
         var now = context.Now.Instant;
-        // The leader sends no entries while this member's disk is stuck, so the proposals may not be lost. Resending would fill the log
-        // with duplicates.
+        // While this member's disk is stuck, the leader sends it no entries, so overdue proposals may well be in the leader's log already.
+        // Keep waiting, because resending would fill that log with duplicates.
         if (IsOverdue && _raft.IsDiskStuck(context.Now))
             _proposals.WaitAgain(now);
         if (!_proposals.HasUnsent && _proposals.IsUnderWay && (IsOverdue || _raft.TryConsume(Failpoint.ResendNow)))
@@ -84,7 +87,7 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         }
     }
 
-    /// <summary>Processes the leader's refusal of proposals, because its log was full.</summary>
+    /// <summary>Schedules a resend after one heartbeat interval, because the leader had no space for the forwarded proposals.</summary>
     public void Refused()
     {
         _proposals.ResendUnlogged(context.Now.Instant);
@@ -109,8 +112,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     /// </summary>
     public void Logged(in Entry entry)
     {
-        // An entry can be applied before it is written here. If it was skipped because of a gap, its proposal must be resent, and must not
-        // count as logged.
+        // Ignore entries that were applied before reaching the journal. The state machine may have skipped such an entry as out of
+        // sequence, and marking its proposal as logged would prevent the necessary resend.
         if (!_proposals.IsUnderWay || entry.Index <= _raft.Applied)
             return;
         var command = CommandCodec.Read(entry.Body);
@@ -119,8 +122,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     }
 
     /// <summary>
-    /// Takes back the proposals that this member appended while it led, before they are truncated. They are forwarded to the new leader
-    /// like all others.
+    /// Called before the log is truncated. Requeues this member's own proposals from the entries after <paramref name="keep"/>, so that
+    /// they are forwarded to the new leader.
     /// </summary>
     public void Truncating(LogIndex keep)
     {
@@ -131,7 +134,10 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         Resend();
     }
 
-    /// <summary>Processes a command's outcome. This member's own proposal is removed, or resent if an earlier one is missing.</summary>
+    /// <summary>
+    /// Updates the queue after a command is applied. If this member proposed it, it is removed, or resent if it was skipped as out of
+    /// sequence. Also drops proposals that a session's reconnect or end has made obsolete.
+    /// </summary>
     public void Applied(in Command command, in Outcome outcome)
     {
         if (IsOwn(command))
@@ -151,7 +157,7 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
             _proposals.GapFound(command.Ticket, context.Now.Instant);
             return;
         }
-        // The leader rejects an oversized request by appending it without its payload.
+        // If the applied command is shorter than the proposed one, the leader rejected it as too large and stripped its payload.
         var proposedLength = _proposals.Applied(command.Ticket);
         if (proposedLength > CommandCodec.Length(command))
             warnings.RequestTooLarge(command.Session);

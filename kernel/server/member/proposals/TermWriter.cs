@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Writes the durable state of consensus to the superblock, and tells consensus when it is durable.</summary>
+/// <summary>Writes Raft's term and vote to the superblock, and notifies Raft once they are durable.</summary>
 internal sealed class TermWriter(Raft raft, HardState hardState, InputClock clock, Lifecycle lifecycle)
 {
     /// <summary>
@@ -25,8 +25,8 @@ internal sealed class TermWriter(Raft raft, HardState hardState, InputClock cloc
     }
 
     /// <summary>
-    /// Fails the server if consensus cannot continue. A rolled-back disk is first marked durably, because at the next start no running
-    /// member may be able to detect the rollback.
+    /// Fails the server if Raft has hit a fatal error. If the cause is a disk that was rolled back to an older copy, that is first recorded
+    /// in the superblock, because the members that can detect the rollback may be down when this server restarts.
     /// </summary>
     public void FailIfConsensusHasFailed(Effects effects)
     {

@@ -13,7 +13,7 @@ internal sealed class NewestMembership(SuperblockState superblock)
     private LogPosition _position = superblock.Snapshot.Position;
     private Membership? _membership = Membership.TryDecode(superblock.Membership, out var membership) ? membership : null;
 
-    /// <summary>Whether the directory's member is the only voter, so that it may hold the only copy of committed entries.</summary>
+    /// <summary>Whether the owner of this data directory is the only voter, and so may hold the only copy of committed entries.</summary>
     public bool IsSoleVoter => _membership is { Voters: [var voter] } newest && newest.IsSoleVoter(voter.Id, superblock.DiskId);
 
     /// <summary>Adopts the membership in an intact record, if the record has one and is newer.</summary>

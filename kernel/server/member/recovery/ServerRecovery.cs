@@ -4,7 +4,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Recovery from the disk: loads the newest snapshot into the machine and the journal after it into the log.</summary>
+/// <summary>
+/// Recovers the server at startup: loads the newest snapshot into the state machine, and replays the later journal entries.
+/// </summary>
 internal sealed class ServerRecovery : IRecoverySink
 {
     private readonly ServerContext _context;
@@ -19,13 +21,13 @@ internal sealed class ServerRecovery : IRecoverySink
     private readonly Bootstrap _bootstrap;
     private readonly Recovery _recovery;
     private ulong _diskId, _ensemble;
-    private bool _isAlone;   // as of the entries delivered so far
+    private bool _isAlone;   // whether this member is the sole voter, as of the entries replayed so far
     private bool _bootstrapsAlone;
     private NewestMembership _newestMembership = null!;
     private LogIndex _recoveredCommit;
     private bool _ringIsTooSmall;
     private bool _isUnderRepair;
-    private bool _wasListed;   // by the superblock, or by an entry delivered so far
+    private bool _wasListed;   // whether the superblock or any replayed entry has listed this server as a member
 
     public ServerRecovery(ServerContext context, Lifecycle lifecycle, Applier applier, ProposalParts proposals, Bootstrap bootstrap)
     {
@@ -55,8 +57,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Whether this member elects itself immediately, so that none of its entries can be replaced
-    /// (docs/design/consensus.md#the-only-voter).
+    /// Whether this member is the sole voter and needs no repair. It then elects itself immediately, so no other leader can overwrite its
+    /// entries (docs/design/consensus.md#the-only-voter).
     /// </summary>
     private bool ElectsItself => _isAlone && !_isUnderRepair;
 
@@ -91,8 +93,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Restores a journal entry. A sole voter is its own quorum, so all its entries are committed. Otherwise only entries recorded as
-    /// committed are applied and evicted. The rest stay in the log ring, where they also fit before the restart.
+    /// Appends a journal entry to the in-memory log, and applies the entries known to be committed. For a sole voter, that is all of them.
+    /// Otherwise, entries beyond the commit index recorded in the journal stay in memory unapplied, as they did before the restart.
     /// </summary>
     void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
@@ -107,8 +109,7 @@ internal sealed class ServerRecovery : IRecoverySink
         body.CopyTo(log.Append(entry.Term, entry.Time, body.Length));
         log.Seal();
         Invariant.Holds(log.LastChain == entry.Chain);
-        // An entry that adds voters ends the single-member rule: later entries are not committed by this journal alone. An entry that
-        // leaves a single voter starts the rule again.
+        // Follow membership changes during replay: being in this journal makes an entry committed only while this member is the sole voter.
         if (Reconfigurer.MembershipIn(body) is { } membership)
         {
             _isAlone = membership.IsSoleVoter(_settings.Id, _diskId);
@@ -157,7 +158,9 @@ internal sealed class ServerRecovery : IRecoverySink
         }
     }
 
-    /// <summary>Bootstraps an ensemble of one. No other member can have data.</summary>
+    /// <summary>
+    /// Creates a new single-member cluster on an empty disk. There are no other members, so none must be checked for data.
+    /// </summary>
     private void FoundEnsemble(Effects effects)
     {
         _trace.Log(LogSeverity.Information, 0, "The data directory is empty. Starting a new single-member cluster.");
@@ -175,7 +178,10 @@ internal sealed class ServerRecovery : IRecoverySink
         EndRecovery(state, folder: null, effects);
     }
 
-    /// <summary>Bootstraps an ensemble of one from an initial state, restored or imported.</summary>
+    /// <summary>
+    /// Creates a new single-member cluster from an existing data directory, such as a restored or imported one. Fails the server and
+    /// returns false if the directory is waiting for another member's data.
+    /// </summary>
     private bool TryBootstrapOn(ref SuperblockState state, Effects effects)
     {
         if (!state.RepairTarget.IsNone)
@@ -198,14 +204,16 @@ internal sealed class ServerRecovery : IRecoverySink
         return true;
     }
 
-    /// <summary>Returns the membership of a single member. The member has an address if others may join it.</summary>
+    /// <summary>
+    /// Returns a membership that contains only this server, with the addresses from its <c>server.N</c> line if it has one.
+    /// </summary>
     private Membership Alone(ulong diskId) => _settings.Ensemble.Count == 0
         ? Membership.Of(_settings.Id, diskId)
         : new([new(_settings.Id, _settings.Ensemble[0].PeerAddress, _settings.Ensemble[0].ClientAddress, diskId)], []);
 
     /// <summary>
-    /// Starts on an empty disk with other members configured. The disk id is durable before this member reports that it is empty
-    /// (docs/design/membership.md#starting-an-ensemble).
+    /// Initializes an empty disk for a server that must form or join a cluster with others. The new disk id is made durable before it is
+    /// announced to them (docs/design/membership.md#starting-an-ensemble).
     /// </summary>
     private void BeginOnEmptyDisk(Effects effects)
     {
@@ -247,7 +255,10 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>Returns the member with this data directory's disk id; null if there is none.</summary>
-    /// <remarks>Members that started from copies of one directory share a disk id. Each must still be able to restart.</remarks>
+    /// <remarks>
+    /// Members that started from copies of one directory can share a disk id. This server's own id is therefore checked first, so that each
+    /// of them can restart.
+    /// </remarks>
     private ServerId? OwnerOf(SuperblockState state)
     {
         var all = Membership.Decode(HardState.MembershipOf(_context.Machine, state));
@@ -257,7 +268,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Starts a new incarnation. It is durable before anything is proposed under it (docs/design/proposals.md#member-proposals).
+    /// Finishes recovery, and starts bootstrap or Raft as a new incarnation. The new start count is made durable before any proposal uses
+    /// it (docs/design/proposals.md#member-proposals).
     /// </summary>
     private void EndRecovery(SuperblockState state, RecoveredFolder? folder, Effects effects)
     {
@@ -279,8 +291,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Returns whether the disk proves that this server was never a member, and so was never removed. A snapshot keeps only the last
-    /// membership, and corruption may hide others, so either rules out the proof.
+    /// Returns whether the disk proves that this server was never a member, and so was never removed. That requires the complete log: a
+    /// snapshot or corruption could hide an earlier membership that listed it.
     /// </summary>
     private bool WasNeverMember(SuperblockState state) => !_wasListed && state.Snapshot.Number == 0 && state.RepairTarget.IsNone;
 }

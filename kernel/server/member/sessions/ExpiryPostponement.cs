@@ -2,7 +2,10 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Postpones the expiry of sessions while any member keeps clients waiting (docs/design/sessions.md#postponed-expiry).</summary>
+/// <summary>
+/// Postpones session expiry while clients are waiting to be admitted by any member, since they cannot ping until they are connected
+/// (docs/design/sessions.md#postponed-expiry).
+/// </summary>
 internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>
@@ -16,7 +19,7 @@ internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecy
 
     private bool MayPostpone => lifecycle.IsRecovered && lifecycle.IsInEnsemble;
 
-    /// <summary>Records that the host begins or ceases to keep clients waiting.</summary>
+    /// <summary>Records whether this member's host has client connections that are waiting to be admitted.</summary>
     public void Changed(bool clientsWaitHere)
     {
         if (_clientsWaitHere)
@@ -24,14 +27,17 @@ internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecy
         _clientsWaitHere = clientsWaitHere;
     }
 
-    /// <summary>Postpones expiry because clients wait now, here or at another member.</summary>
+    /// <summary>Postpones session expiry until <c>Linger</c> from now, because clients are waiting to be admitted by some member.</summary>
     public void Postpone()
     {
         if (MayPostpone)
             context.Front.Expiry.PostponeUntil(context.Now.Instant + Linger);
     }
 
-    /// <summary>Renews the postponement, before the leader checks its sessions.</summary>
+    /// <summary>
+    /// While clients are waiting to be admitted here, keeps postponing session expiry and tells the other members to do the same. Call it
+    /// before checking for expired sessions.
+    /// </summary>
     public void Advance(Effects effects)
     {
         if (!_clientsWaitHere || !MayPostpone || lifecycle.IsExcluded)

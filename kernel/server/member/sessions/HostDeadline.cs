@@ -5,13 +5,15 @@ internal sealed class HostDeadline(ServerContext context, UnansweredReports unan
 {
     private Instant _publishedAt;
 
-    /// <summary>The lateness of an ordinary timer, which does not count as a pause.</summary>
+    /// <summary>How late a tick may be and still count as normal timer jitter rather than a process pause.</summary>
     private TimeSpan Tolerance => context.Settings.HeartbeatInterval / 10;
 
     /// <summary>When the server needs a tick if no other input comes before.</summary>
     public Instant Next { get; private set; } = Instant.Never;
 
-    /// <summary>Sets the next deadline. An overdue deadline is due now, and the host is not late for it.</summary>
+    /// <summary>
+    /// Sets the next tick deadline. A deadline in the past is moved to now, so that it is not mistaken for a process pause.
+    /// </summary>
     public void Publish(Instant next)
     {
         _publishedAt = context.Now.Instant;
@@ -19,10 +21,12 @@ internal sealed class HostDeadline(ServerContext context, UnansweredReports unan
     }
 
     /// <summary>
-    /// Returns an additional deadline shortly before a session may expire. Without it, a pause that ends at the session's deadline would
-    /// look like a punctual call, and the session would expire with its ping unread.
+    /// Returns an extra tick deadline shortly before a session may expire, to detect process pauses. Without it, a pause that ends right at
+    /// the expiry time would go unnoticed, and the session would expire with its ping still unread.
     /// </summary>
-    /// <remarks>An expiry that is waiting for log space has no deadline, so the check is repeated.</remarks>
+    /// <remarks>
+    /// Once that moment has passed, ticks are requested at short intervals, because the expiry may be delayed while it waits for log space.
+    /// </remarks>
     public Instant PauseCheckBefore(Instant expiry)
     {
         if (expiry == Instant.Never)
@@ -33,8 +37,9 @@ internal sealed class HostDeadline(ServerContext context, UnansweredReports unan
     }
 
     /// <summary>
-    /// Detects that the host calls later than the deadline. Touches may still wait in the host's queue, so sessions are expired only after
-    /// they have been processed. A single member may have been paused for long and still be only a little late for its next deadline.
+    /// Treats a missed tick deadline as a process pause. Pings may then be queued unread in the host, so session expiry must wait until
+    /// they are processed. Even a short delay counts, because a standalone server ticks rarely, and a long pause may end just after its
+    /// deadline.
     /// </summary>
     public void CheckLateness()
     {
@@ -44,6 +49,6 @@ internal sealed class HostDeadline(ServerContext context, UnansweredReports unan
         context.Raft.RecordHostPause(lateness, _publishedAt, context.Now);
         context.Front.Expiry.RecordHostPause(lateness, _publishedAt, context.Now);
         unanswered.RecordHostPause(lateness, _publishedAt);
-        Next = Instant.Never;   // recorded once, however many inputs the batch holds
+        Next = Instant.Never;   // clear the deadline, so that later inputs in this batch do not record the same pause again
     }
 }

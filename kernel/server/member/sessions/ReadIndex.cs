@@ -4,22 +4,26 @@ using Quorate.Kernel.Frontend;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Read index requests. Pongs and syncs wait until a quorum has confirmed that the leader still led after they had arrived
-/// (docs/design.md#confirmed-pongs). The leader requests a read index itself. Another member sends the leader one touch report for all its
-/// clients. Only syncs also wait for the entries that were committed before (docs/design/consensus.md#slow-disks).
+/// Implements Raft's ReadIndex for pings and syncs: their replies wait until a quorum has confirmed the leader after the request arrived
+/// (docs/design.md#confirmed-pongs). The leader asks the quorum directly. A follower asks the leader, with one touch report for all its
+/// clients. A sync also waits until the read index is applied locally; a ping does not (docs/design/consensus.md#slow-disks).
 /// </summary>
 internal sealed partial class ReadIndex(ServerContext context, UnansweredReports unanswered)
 {
     /// <summary>
-    /// A read index that clients of this member wait for: its local number, its number in consensus, and the entry that must be applied.
+    /// A ReadIndex request for the leader's own clients: the local request number, the Raft confirmation round that it waits for, and the
+    /// log index that must be applied.
     /// </summary>
     private readonly record struct LeaderRequest(ulong Local, ulong Round, LogIndex Index);
 
-    /// <summary>A touch report of another member that waits for its read index. Its round is 0 if it needs none.</summary>
+    /// <summary>
+    /// A follower's touch report that the leader has yet to answer. <c>Round</c> is the confirmation round to wait for, or 0 if the report
+    /// itself confirms the leader.
+    /// </summary>
     private readonly record struct PendingReport(
         ServerId From, ulong Number, ulong Round, LogIndex Index, SessionId[] Refused, SessionId[] Deferred);
 
-    /// <summary>A read index confirmed by the leader, waiting until this member has applied the entry.</summary>
+    /// <summary>A confirmed ReadIndex request that waits until this member has applied the log up to <c>Index</c>.</summary>
     private readonly record struct ConfirmedRequest(ulong Local, LogIndex Index, Instant At);
 
     private readonly Raft _raft = context.Raft;
@@ -30,21 +34,24 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
     private readonly List<TouchReport> _reported = [];
     private readonly List<SessionId> _refused = [], _deferred = [];
     private ulong _requested, _sentToQuorum;
-    private LogIndex _retryAfter;       // touches that did not count are tried again when an entry after this index is applied
-    private Instant _retryAt;           // at the latest they are tried again at this time, which keeps their sessions alive
+    private LogIndex _retryAfter;       // retry unrecorded touches once an entry after this index is applied
+    // Retry unrecorded touches by this time even if nothing was applied, so that their sessions do not expire.
+    private Instant _retryAt;
     private Instant _reportAt = Instant.Origin;
-    private Instant _pipelineAt;        // when a further report may follow outstanding ones; never after a response was overdue
+    // The earliest time to send another touch report while earlier ones are unanswered. After a report times out it is Never, so that only
+    // one is in flight.
+    private Instant _pipelineAt;
 
-    /// <summary>The number of the last confirmed request.</summary>
+    /// <summary>The sequence number of the latest ReadIndex request that is confirmed, and whose read index is applied locally.</summary>
     public ulong Confirmed { get; private set; }
 
-    /// <summary>The number of the last request that a touch report has carried to the leader.</summary>
+    /// <summary>The sequence number of the latest ReadIndex request sent to the leader in a touch report.</summary>
     public ulong Reported { get; private set; }
 
-    /// <summary>The entry that must be applied for the last request that the leader has confirmed; null if none waits.</summary>
+    /// <summary>The latest confirmed read index that is still waiting to be applied locally; null if there is none.</summary>
     public LogIndex? LastToApply => _toApply.Count > 0 ? _toApply[_toApply.Count - 1].Index : null;
 
-    /// <summary>Leader only: the number of requests that are not confirmed, those of other members included.</summary>
+    /// <summary>Leader only: the number of ReadIndex requests and follower touch reports that await confirmation by a quorum.</summary>
     public int Pending => _requests.Count + _pendingReports.Count;
 
     /// <summary>When to retry the touches that the leader could not record yet.</summary>
@@ -67,19 +74,22 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
     }
 
     /// <summary>
-    /// The time after which a touch report is repeated. Until then no other touch may reach the leader. So the time stays well below the
-    /// shortest session timeout, even if the election timeout has grown.
+    /// How long to wait for a response before resending a touch report. A lost report can hold up all of this member's touches for that
+    /// long, so the timeout is capped at a third of the minimum session timeout.
     /// </summary>
     private TimeSpan ReportTimeout =>
         _raft.ElectionTimeout < _settings.MinSessionTimeout / 3 ? _raft.ElectionTimeout : _settings.MinSessionTimeout / 3;
 
-    /// <summary>The entry that must be applied before a sync is answered. It must see everything committed when it started.</summary>
+    /// <summary>The read index: a sync is answered only after everything committed at its start is applied.</summary>
     private LogIndex IndexToApply => _raft.Committed;
 
-    /// <summary>Requests a read index and returns its number. It is confirmed when <see cref="Confirmed"/> reaches it.</summary>
+    /// <summary>
+    /// Registers a ReadIndex request and returns its sequence number. The request is complete once <see cref="Confirmed"/> reaches that
+    /// number.
+    /// </summary>
     public ulong Request() => ++_requested;
 
-    /// <summary>Starts anew with another leader or in another term. Requests that are not confirmed are made again.</summary>
+    /// <summary>Discards in-flight ReadIndex state after a leader or term change, so that unconfirmed requests are issued again.</summary>
     public void Restart()
     {
         _requests.Clear();
@@ -88,7 +98,9 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
         _sentToQuorum = Confirmed;
     }
 
-    /// <summary>Requests read indexes from the quorum, and releases what waited for confirmed ones.</summary>
+    /// <summary>
+    /// Starts confirmation rounds for new ReadIndex requests, and releases the pongs and syncs whose requests are confirmed.
+    /// </summary>
     public void Advance(Effects effects)
     {
         RetryTouches();
@@ -96,7 +108,8 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
             AdvanceAsLeader(effects);
         while (_toApply.Count > 0 && _toApply[0].Index <= _raft.Applied)
             Confirm(_toApply.Dequeue().Local, effects);
-        // A member that stays behind sends no more pongs, so that its clients move to one with newer data.
+        // Pongs need not wait for the read index to be applied. But if applying lags for SlowDiskTimeout, stop sending them, so that
+        // clients move to a member with newer data.
         if (_toApply.Count > 0 && context.Now.Instant < _toApply[0].At + Raft.SlowDiskTimeout)
             context.Front.PongsConfirmed(_toApply[_toApply.Count - 1].Local, effects);
     }
@@ -158,7 +171,8 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
         var needsRound = !_raft.IsConfirmedBy(from, message);
         var round = needsRound ? _raft.RequestReadIndex() : 0;
         var received = new PendingReport(from, number, round, IndexToApply, _refused.ToArray(), _deferred.ToArray());
-        if (needsRound || HasPendingReport(from))   // a member takes only the response to its oldest report
+        // Respond in order, because a follower accepts a response only for its oldest outstanding report.
+        if (needsRound || HasPendingReport(from))
             _pendingReports.Enqueue(received);
         else
             Respond(received, effects);
@@ -187,7 +201,7 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
         if (!TouchReports.TryReadResponse(body, out var number, out var index, _refused, _deferred))
             return;
         if (number == 0 || number != reports.Number)
-            return;   // the response is late, or an earlier report has none
+            return;   // not for the oldest outstanding report: either stale, or an earlier report or response was lost
         unanswered.EndWait();
         foreach (var session in _refused)
             context.Front.TouchRefused(session, effects);
@@ -215,7 +229,7 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
         }
         if (now < Deadline)
             return;
-        // After a loss, or while responses are slow, one report at a time carries all touches. Then a single response confirms everything.
+        // After a timeout, stop pipelining and merge all outstanding touches into one report, so that a single response confirms them all.
         var isOverdue = reports.Number != 0 && now >= reports.SentAt + ReportTimeout;
         if (isOverdue && reports.Outstanding > 1)
         {

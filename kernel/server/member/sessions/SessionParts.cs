@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that confirm the touches of sessions, and keep sessions from expiring through no fault of their clients.</summary>
+/// <summary>
+/// Creates and holds the components that confirm session liveness with the leader, and keep server-side delays from expiring sessions.
+/// </summary>
 internal sealed class SessionParts
 {
     public SessionParts(ServerContext context, Lifecycle lifecycle)

@@ -6,23 +6,34 @@ namespace Quorate.Kernel.Members;
 /// Disconnects clients when the leader does not answer this member's touch reports (docs/design/sessions.md#unanswered-touch-reports). A
 /// ZooKeeper client treats any reply as a sign of life, so it would otherwise keep reading here while its session expires.
 /// </summary>
-/// <remarks>A new link, leader or term does not end the wait, because a member may hear a leader that never hears it.</remarks>
+/// <remarks>
+/// The timer keeps running across link, leader and term changes, because under a one-way partition a member can receive from a leader that
+/// never receives its reports.
+/// </remarks>
 internal sealed class UnansweredReports(ServerContext context, Lifecycle lifecycle)
 {
     private readonly Settings _settings = context.Settings;
-    private ReadHorizon _horizon = new(Instant.Origin);   // after a pause of this host, the response may wait in its socket
+    // How far incoming frames are known to have been read. After a process pause, the leader's response may still be unread in the socket,
+    // so the pause does not count as waiting time yet.
+    private ReadHorizon _horizon = new(Instant.Origin);
     private Instant _waitsSince = Instant.Never;
     private Instant _countedThrough;
     private TimeSpan _grace, _waitedWithLeader;
     private Instant _checkAt = Instant.Origin;
 
-    /// <summary>Whether the member waits for a response. It must then send reports even without clients, to get one.</summary>
+    /// <summary>
+    /// Whether this member is waiting for the leader to answer a touch report. If so, it keeps sending reports even when it has no clients,
+    /// to find out when the leader is reachable again.
+    /// </summary>
     public bool IsWaiting => _waitsSince != Instant.Never;
 
-    /// <summary>Whether the member has followed a leader for too long without a response. Without a leader, new clients may wait.</summary>
+    /// <summary>
+    /// Whether new clients are rejected because the leader has left touch reports unanswered for too long. False while there is no leader,
+    /// so that clients can wait out an election.
+    /// </summary>
     public bool RejectsNewClients { get; private set; }
 
-    /// <summary>Ends the wait, because the leader has responded or no response is needed.</summary>
+    /// <summary>Resets the timer for unanswered touch reports, because the leader has responded or no response is needed.</summary>
     public void EndWait()
     {
         _waitsSince = Instant.Never;
@@ -30,11 +41,16 @@ internal sealed class UnansweredReports(ServerContext context, Lifecycle lifecyc
         RejectsNewClients = false;
     }
 
-    /// <summary>Records a pause of the host, which is known to have run at <paramref name="ranAt"/>.</summary>
+    /// <summary>
+    /// Records a process pause. <paramref name="ranAt"/> is the last time that the process is known to have been running.
+    /// </summary>
     public void RecordHostPause(TimeSpan lateness, Instant ranAt) =>
         _horizon.Late(lateness, Expiry.DrainTimeAfter(lateness), ranAt, context.Now.Instant);
 
-    /// <summary>Disconnects the clients that must move. A member runs in each heartbeat interval, so this needs no deadline.</summary>
+    /// <summary>
+    /// Disconnects clients whose sessions have gone unconfirmed for too long, so that they try another member. It needs no timer, because a
+    /// member runs a step at least once per heartbeat interval.
+    /// </summary>
     public void Advance(Effects effects)
     {
         var needsReports = !context.Raft.IsEstablishedLeader && !context.Raft.IsAlone;
@@ -62,7 +78,8 @@ internal sealed class UnansweredReports(ServerContext context, Lifecycle lifecyc
     {
         _waitsSince = now;
         _countedThrough = now;
-        // A normal election takes up to two timeouts and a few flushes. Fix the grace period now, since the outage raises the timeout.
+        // Allow for a normal election: up to two election timeouts and a few flushes. Compute the grace period once, now, because the
+        // adaptive election timeout grows during an outage.
         _grace = 2 * context.Raft.ElectionTimeout + _settings.ElectionTimeout;
         if (_grace > _settings.LeaderlessTimeoutMax)
             _grace = _settings.LeaderlessTimeoutMax;
@@ -95,7 +112,8 @@ internal sealed class UnansweredReports(ServerContext context, Lifecycle lifecyc
     private bool MustMove(Connection connection) => connection.State switch
     {
         ConnectionState.Connecting => RejectsNewClients,
-        _ when connection.AsksForConfirmedPongs => false,   // such a client knows what is confirmed, and applies the same rule itself
+        // A client that uses confirmed pongs notices by itself that they have stopped, and reconnects elsewhere.
+        _ when connection.AsksForConfirmedPongs => false,
         ConnectionState.Established => context.Now.Instant - connection.Touch.ConfirmedAt >= connection.Timeout * 2 / 3,
         _ => false,
     };

@@ -5,7 +5,7 @@ internal enum BackupStage : byte
 {
     /// <summary>No backup was requested.</summary>
     None,
-    /// <summary>The member applies everything that was acknowledged before the request.</summary>
+    /// <summary>Waiting until this member has applied every write that was acknowledged before the backup was requested.</summary>
     Confirming,
     /// <summary>All previously acknowledged writes are applied. The snapshot starts once any snapshot in progress has finished.</summary>
     Due,

@@ -2,7 +2,10 @@ namespace Quorate.Kernel.Members;
 
 internal sealed partial class FollowerCatchUp
 {
-    /// <summary>Checks that each catch-up waits for the disk or a deadline, and that no waiting follower is forgotten.</summary>
+    /// <summary>
+    /// Checks that no follower's catch-up can hang: each snapshot transfer has a disk read or a timer pending, and each follower that needs
+    /// a snapshot is receiving one or is queued for one.
+    /// </summary>
     /// <param name="transfers">The number of snapshots that are being sent.</param>
     public void CheckInvariants(out int transfers)
     {

@@ -5,13 +5,13 @@ namespace Quorate.Kernel;
 
 /// <summary>Backup of a running server: a snapshot of everything acknowledged before the request, kept until it has been copied.</summary>
 /// <remarks>
-/// A read index, as for a client's sync, determines up to where the member must apply entries. A member without a leader refuses a backup,
-/// because it cannot know what it lacks.
+/// Like a client's sync, the backup uses ReadIndex to learn which entries must be applied first. It therefore cannot proceed without a
+/// leader, because the member cannot know which committed entries it lacks.
 /// </remarks>
 internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, ReadIndex readIndex)
 {
-    private ulong _request;          // of the read index
-    private BackupHeader? _header;   // for the snapshot that is being written or was written last
+    private ulong _request;          // the number of the ReadIndex request that the backup waits for
+    private BackupHeader? _header;   // the backup file's header; null until the backup's snapshot starts
 
     /// <summary>The stage of the backup. There is one backup at a time: hosts request the next after the last has ended.</summary>
     public BackupStage Stage { get; private set; }
@@ -58,7 +58,9 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
         _header = null;
     }
 
-    /// <summary>Continues the wait for the read index. Returns whether the wait has ended now, so that the snapshot is due.</summary>
+    /// <summary>
+    /// Checks whether the backup's read index is confirmed and applied. Returns true once, when the snapshot should be requested.
+    /// </summary>
     public bool TryConfirm()
     {
         if (Stage != BackupStage.Confirming)
@@ -73,8 +75,8 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
     }
 
     /// <summary>
-    /// Starts anew after a received snapshot has replaced the state that was being written. The received state is newer and can be backed
-    /// up as well. Returns whether a snapshot is due.
+    /// Restarts a backup whose snapshot was abandoned because a received snapshot is replacing the state. The received state is newer, so
+    /// it serves the backup equally well. Returns whether a new snapshot must be requested.
     /// </summary>
     public bool BeginAgain()
     {
@@ -84,7 +86,10 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
         return true;
     }
 
-    /// <summary>Assigns a started snapshot to the backup, unless the snapshot started too early.</summary>
+    /// <summary>
+    /// Uses a newly started snapshot for the backup if the backup's read index is already applied. An earlier snapshot could miss
+    /// acknowledged writes.
+    /// </summary>
     public void SnapshotBegun(in SnapshotPointer pointer)
     {
         if (Stage != BackupStage.Due)
@@ -110,7 +115,7 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
         };
     }
 
-    /// <summary>Keeps the finished snapshot until the backup ends.</summary>
+    /// <summary>Marks the backup as ready, and pins its snapshot file so that it is not deleted before it is copied.</summary>
     public void SnapshotWritten(in SnapshotPointer pointer, long bytes)
     {
         if (Stage != BackupStage.Writing || _header!.Snapshot != pointer)

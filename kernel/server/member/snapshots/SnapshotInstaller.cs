@@ -28,18 +28,19 @@ internal sealed partial class SnapshotInstaller(
     private SnapshotReceiver? _receiver;
     private LoadingMachine? _loading;
     private SnapshotLoader? _loader;
-    private (ServerId From, ulong Number) _source;   // default after the sender was told of a rejection
+    // The snapshot's sender, and its file number there. Reset to default once the sender is told that the snapshot was rejected.
+    private (ServerId From, ulong Number) _source;
     private Instant _sourceHeardAt;
 
     /// <summary>
-    /// Whether a superblock that names a received snapshot is being written. No entries are accepted meanwhile: they would be in segments
-    /// that the new superblock no longer counts.
+    /// Whether the superblock is being updated to point to a received snapshot. No entries are accepted meanwhile, because they would be
+    /// written to journal segments that the new superblock discards.
     /// </summary>
     public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
     /// <summary>
-    /// An upper bound on this member's client requests that the snapshot skips, and that therefore go unaudited. After a restart, any
-    /// skipped entry could be such a request.
+    /// An upper bound on the audit records lost by installing the snapshot, since this member never applies the entries that it covers.
+    /// After a restart, any of those entries could be a request that this member should have audited.
     /// </summary>
     private long MissingAuditLinesMax => context.Incarnation.Starts == 1 ? forwarder.Count
         : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)_raft.Applied.Value);
@@ -51,9 +52,9 @@ internal sealed partial class SnapshotInstaller(
             return;
         var portion = SnapshotPortion.Read(message.Body);
         if (portion.Position.Term > message.Term)
-            return;   // no member has entries of a term that it does not know
+            return;   // invalid: a snapshot's last term cannot be higher than its sender's term
         if (IsInstalling || IsReceivingFromAnother(from))
-            return;   // the member will send the portion again
+            return;   // busy with another snapshot; the sender will retry
         if (!_raft.HandleSnapshotOffer(portion.Position))
         {
             Respond(from, portion.Snapshot, 0, PortionResponse.Done, effects);
@@ -79,7 +80,10 @@ internal sealed partial class SnapshotInstaller(
         DiscardIfTooLarge(_loading!);
     }
 
-    /// <summary>Stops loading the received state if only one state is allowed, or if two do not fit. Its file is still written.</summary>
+    /// <summary>
+    /// Stops loading the incoming snapshot into memory if the limits do not allow it alongside the current state. The file is still
+    /// written, and is loaded after the current state is freed.
+    /// </summary>
     private void DiscardIfTooLarge(LoadingMachine loading)
     {
         if (loading.IsDiscarded)
@@ -90,8 +94,8 @@ internal sealed partial class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Returns whether another member is sending a snapshot for the repair. All members respond to a repair request, and each new sender
-    /// would begin the transfer again. Only a leader replaces the sender at once.
+    /// Returns whether to ignore this sender because another member is already sending a snapshot. Every member answers a repair request,
+    /// and switching senders would keep restarting the transfer. Only the leader may preempt an active sender.
     /// </summary>
     private bool IsReceivingFromAnother(ServerId from) =>
         from != _raft.Leader && _receiver is not null && from != _source.From
@@ -114,8 +118,8 @@ internal sealed partial class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Drops an incomplete snapshot when the log has reached its position, through a new leader or through entries of another member. Its
-    /// sender does not finish it, and it may hold a whole tree in memory.
+    /// Discards a partly received snapshot once the commit index has reached its position by other means, such as entries from a new
+    /// leader. The sender will not finish the transfer, and the partial state may hold a whole tree in memory.
     /// </summary>
     public void DropIfOvertaken(Effects effects)
     {
@@ -127,7 +131,7 @@ internal sealed partial class SnapshotInstaller(
             EndTransfer();
     }
 
-    /// <summary>Processes a disk completion.</summary>
+    /// <summary>Handles a completed disk request for the incoming snapshot, and starts the installation once the file is durable.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
         if (_receiver is null)
@@ -141,7 +145,10 @@ internal sealed partial class SnapshotInstaller(
         EndIfRejectedAndDeleted();
     }
 
-    /// <summary>Ends a rejected transfer once the disk is idle. The receiver deletes its file only after its last write.</summary>
+    /// <summary>
+    /// Releases the receiver of a rejected snapshot once its disk requests have finished. It must live until then, because it deletes the
+    /// partial file after its last write completes.
+    /// </summary>
     private void EndIfRejectedAndDeleted()
     {
         if (_source == default && _receiver is { Idle: true })
@@ -180,7 +187,10 @@ internal sealed partial class SnapshotInstaller(
         _loader.Begin(effects);
     }
 
-    /// <summary>Processes a read of the received snapshot. A failure is fatal: only a restart can reload the released state.</summary>
+    /// <summary>
+    /// Handles a completed read while the received snapshot is loaded from disk. A failure is fatal, because the previous state was already
+    /// freed, and only a restart can reload it.
+    /// </summary>
     public void ReadCompleted(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
         Invariant.Holds(_loader is not null);
@@ -192,7 +202,7 @@ internal sealed partial class SnapshotInstaller(
             NameInSuperblock(_receiver!.Pointer, effects);
     }
 
-    /// <summary>Writes the superblock that names the received snapshot, which is durable, loaded and verified.</summary>
+    /// <summary>Points the superblock at the received snapshot, which must already be durable, loaded and verified.</summary>
     private void NameInSuperblock(in SnapshotPointer pointer, Effects effects)
     {
         var hardState = context.HardState;
@@ -204,8 +214,8 @@ internal sealed partial class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Replaces the state after the superblock names the snapshot. All client connections are closed first: this member has not seen the
-    /// events and results in between, so it cannot trigger watches or answer requests.
+    /// Switches to the received state once the superblock update is durable. All client connections are closed first: this member never
+    /// applies the entries that the snapshot covers, so it cannot fire their watches or send their replies.
     /// </summary>
     public void FinishInstallIfDurable(Effects effects)
     {
@@ -235,14 +245,18 @@ internal sealed partial class SnapshotInstaller(
             context.Trace.Log(LogSeverity.Error, 0,
                 $"The audit log is missing up to {MissingAuditLinesMax} requests that this member left unanswered "
                 + "before or after it started: a snapshot from another member replaced their entries.");
-        // Only the entry that sets the ensemble's final id has the digest of the import, and a snapshot skips that entry.
+        // A ZooKeeper import is verified against the digest in the entry that ends the takeover. Installing a snapshot skips that entry, so
+        // warn that this member's import was never checked.
         if (_raft.IsProvisional && _raft.Applied != LogIndex.Zero)
             context.Trace.Log(LogSeverity.Warning, 0,
                 $"A snapshot from member {_source.From} replaces the data that this member imported from ZooKeeper, "
                 + "and the two cannot be compared. Keep ZooKeeper's files until you have checked the data.");
     }
 
-    /// <summary>Continues as a new incarnation with the state that the durable superblock names, and with an empty journal.</summary>
+    /// <summary>
+    /// Switches to the given state machine, starts a new incarnation, and restarts the journal after the given position. The superblock
+    /// must already record this switch durably.
+    /// </summary>
     public void ReplaceState(Machine machine, in LogPosition position, Effects effects)
     {
         lifecycle.ReplaceState(machine, proposer, effects);

@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>When the next part of a snapshot is due, and how many znodes it has (docs/design/snapshots.md#moving-cursor).</summary>
+/// <summary>
+/// Paces an incremental snapshot: decides when to write the next part, and how many znodes to include
+/// (docs/design/snapshots.md#moving-cursor).
+/// </summary>
 /// <remarks>
 /// Requests wait while a part is written, so parts are small and most batches write none. The next part grows with elapsed time, so that
 /// the snapshot completes on an idle server. It also grows with each applied entry, so that the snapshot completes before the log has grown
@@ -11,7 +14,8 @@ internal sealed class SnapshotPace
     private const int ZnodesPerInterval = 128, ZnodesPerEntry = 16, LogBytesPerZnode = 64;
 
     /// <summary>
-    /// The most znodes that elapsed time adds to a part. Once applied entries have added this many, the part is due immediately.
+    /// The size of a large snapshot part, in znodes. It caps the budget that accrues with elapsed time. When the budget from applied
+    /// entries reaches it, the next part is written immediately.
     /// </summary>
     private const int LargePart = 1024;
 
@@ -25,19 +29,23 @@ internal sealed class SnapshotPace
     /// <summary>The time at which the next part is due at the latest.</summary>
     public Instant NextPartAt => _lastPartAt + Interval ?? Instant.Origin;
 
-    /// <summary>Begins a snapshot. Its first part is large and due at once, so a small tree needs no second one.</summary>
+    /// <summary>
+    /// Resets the pacing for a new snapshot. The first part is large and due immediately, so a small tree is written in one go.
+    /// </summary>
     public void Begin()
     {
         _lastPartAt = null;
         _znodesForEntries = 0;
     }
 
-    /// <summary>Counts an applied entry.</summary>
+    /// <summary>Enlarges the next snapshot part for each applied entry, so that the snapshot keeps pace with the write rate.</summary>
     public void Applied(int bodyLength) => _znodesForEntries += ZnodesPerEntry + bodyLength / LogBytesPerZnode;
 
     public bool IsPartDue(Instant now) => now >= NextPartAt || _znodesForEntries >= LargePart;
 
-    /// <summary>Records that a part is written now, and returns its number of znodes. An urgent part is large.</summary>
+    /// <summary>
+    /// Returns how many znodes to write now, and resets the accrued budget. An urgent part gets at least <c>LargePart</c>.
+    /// </summary>
     public int TakePart(Instant now, bool isUrgent)
     {
         var znodes = _znodesForEntries + (isUrgent ? LargePart : ZnodesForTime(now));

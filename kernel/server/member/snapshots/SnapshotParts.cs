@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that take snapshots, send them to other members, and install received snapshots.</summary>
+/// <summary>Creates and holds the components that take, send and install snapshots.</summary>
 internal sealed class SnapshotParts
 {
     public SnapshotParts(ServerContext context, Lifecycle lifecycle, ReadIndex readIndex, ProposalParts proposals)
@@ -19,7 +19,7 @@ internal sealed class SnapshotParts
 
     public SnapshotInstaller Installer { get; }
 
-    /// <summary>Requests the snapshot of a backup once the member has applied all that the backup must contain.</summary>
+    /// <summary>Requests a snapshot for a pending backup once all writes acknowledged before the backup request are applied.</summary>
     public void AdvanceBackup()
     {
         if (Backup.TryConfirm())

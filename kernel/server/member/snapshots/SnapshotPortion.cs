@@ -13,16 +13,19 @@ internal enum PortionResponse : byte
     Abandoned = 3,
 }
 
-/// <summary>A portion of a snapshot as a member sends it. The data follows the header.</summary>
+/// <summary>The header of a message that carries one portion of a snapshot file. The data follows the header.</summary>
 /// <param name="Snapshot">The number of the snapshot on the sender.</param>
 /// <param name="Position">The last entry that the snapshot contains.</param>
 /// <param name="SnapshotBytes">The size of the snapshot.</param>
-/// <param name="Offset">Where the data belongs.</param>
+/// <param name="Offset">The position of the data in the snapshot file.</param>
 internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Position, long SnapshotBytes, long Offset)
 {
     public const int HeaderBytes = 8 + 20 + 8 + 8;
 
-    /// <summary>The number of election timeouts of silence after which either side gives up a snapshot for a repair.</summary>
+    /// <summary>
+    /// When a snapshot is sent to repair a corrupt member, either side gives up after this many election timeouts without hearing from the
+    /// other.
+    /// </summary>
     public const int RepairElectionTimeouts = 4;
 
     public static SnapshotPortion Read(ReadOnlySpan<byte> header)

@@ -1,6 +1,9 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The portions of a snapshot that are in flight (docs/design/snapshots.md#the-window-of-a-snapshot).</summary>
+/// <summary>
+/// The flow-control window of a snapshot transfer, which limits the unacknowledged bytes
+/// (docs/design/snapshots.md#the-window-of-a-snapshot).
+/// </summary>
 internal sealed partial class SnapshotWindow(Settings settings, Limits limits)
 {
     private readonly int _least = limits.PeerFrameBytes / 8;
@@ -8,13 +11,17 @@ internal sealed partial class SnapshotWindow(Settings settings, Limits limits)
     private long _bytes = limits.PeerFrameBytes / 8, _inFlight, _furthest;
     private TimeSpan _shortestDelay = TimeSpan.MaxValue;
 
-    /// <summary>The size of the next portion. It is a part of the window, so that heartbeats pass between portions.</summary>
+    /// <summary>
+    /// The size of the next snapshot portion: at most a quarter of the window, so that heartbeats can be sent between portions.
+    /// </summary>
     public int PortionBytes => (int)Math.Min(_bytes / 4, _least);
 
     /// <summary>Whether the next portion has to wait for a response.</summary>
     public bool IsFull => _inFlight + PortionBytes > _bytes;
 
-    /// <summary>Records a portion that was sent. A repeated portion is not timed, since a response may be to its first copy.</summary>
+    /// <summary>
+    /// Records a sent portion. Retransmissions are excluded from round-trip timing, since the acknowledgement could be for either copy.
+    /// </summary>
     public void Sent(long end, int bytes, Instant now)
     {
         _sent.Enqueue((end, bytes, end - bytes < _furthest ? Instant.Never : now));
@@ -22,7 +29,9 @@ internal sealed partial class SnapshotWindow(Settings settings, Limits limits)
         _furthest = Math.Max(_furthest, end);
     }
 
-    /// <summary>Records that everything before an offset has arrived. The window grows unless portions have waited in a queue.</summary>
+    /// <summary>
+    /// Acknowledges all bytes before the given offset. The window grows, or shrinks if the round-trip time shows queueing delay.
+    /// </summary>
     public void Arrived(long offset, Instant now)
     {
         while (_sent.Count > 0 && _sent[0].End <= offset)

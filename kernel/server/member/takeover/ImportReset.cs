@@ -4,10 +4,12 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Discards an imported state that differs from the cluster's (docs/design/takeover.md#imports-that-differ). The member sets its files
-/// aside, and continues as if its snapshots were lost: empty, and under repair.
+/// Discards a state imported from ZooKeeper that differs from the cluster's (docs/design/takeover.md#imports-that-differ). The member
+/// copies its files to the set-aside directory, and continues empty until the other members have repaired it.
 /// </summary>
-/// <remarks>After a crash before the last step, the member finds the difference again, and adds the missing copies.</remarks>
+/// <remarks>
+/// If the member crashes before the superblock is reset, it detects the mismatch again after restarting, and copies the remaining files.
+/// </remarks>
 internal sealed class ImportReset(ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, SnapshotInstaller installer)
 {
     private enum Step : byte
@@ -23,11 +25,14 @@ internal sealed class ImportReset(ServerContext context, Lifecycle lifecycle, Ch
     private readonly DiskRequests _disk = new(context.Tickets, DiskTickets.ImportReset);
     private Step _step;
 
-    /// <summary>Whether the files hold the whole log, and no write will change them. No entries are accepted any more.</summary>
+    /// <summary>
+    /// Whether the data files are safe to copy: the whole log is flushed, and no write is pending. The member accepts no new entries while
+    /// its import is rejected.
+    /// </summary>
     private bool AreFilesAtRest =>
         context.Journal.Idle && context.Journal.FlushedIndex == _raft.Log.Last && context.HardState.IsIdle && !installer.IsInstalling;
 
-    /// <summary>Begins the next step when the requests of the previous one have succeeded.</summary>
+    /// <summary>Runs the next step of discarding a rejected import, once the previous step's disk requests have succeeded.</summary>
     public void Advance(Effects effects)
     {
         while (_raft.IsImportRejected && _disk is { IsIdle: true, Failure: null } && AreFilesAtRest)

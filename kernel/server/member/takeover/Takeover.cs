@@ -5,7 +5,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>Appends a running ZooKeeper server's transactions to the log, until that server stops (docs/design/takeover.md).</summary>
-/// <remarks>During the import, the data directory need not survive a crash: the host imports again.</remarks>
+/// <remarks>The data directory need not be crash-safe during the import, because the host starts the import over after a crash.</remarks>
 internal sealed class Takeover(
     ServerContext context, Applier applier, LogWriter logWriter, TermWriter termWriter, Checkpointer checkpointer)
 {
@@ -14,10 +14,11 @@ internal sealed class Takeover(
     private int _next;
     private bool _hasEnded;
 
-    /// <summary>Returns the superblock of a member that follows ZooKeeper.</summary>
+    /// <summary>Creates the initial superblock for a member that will take over from a running ZooKeeper server.</summary>
     /// <remarks>
-    /// The members cannot talk while ZooKeeper has their ports, and a majority must suffice afterwards. So the ensemble id is provisional,
-    /// and each member knows only its own disk id (docs/design/takeover.md#identity-after-a-takeover).
+    /// The members cannot communicate while ZooKeeper holds their ports, and afterwards a majority must be able to start without the rest.
+    /// So they cannot exchange disk ids as in a normal bootstrap: the cluster id is provisional, and each member knows only its own disk id
+    /// (docs/design/takeover.md#identity-after-a-takeover).
     /// </remarks>
     public static SuperblockState StateOf(Settings settings, Term epoch, SeededRandom random)
     {
@@ -42,7 +43,8 @@ internal sealed class Takeover(
     }
 
     /// <summary>
-    /// Records that ZooKeeper has stopped, and moves to a term above its accepted epoch, whose zxids clients may have seen.
+    /// Records that ZooKeeper has stopped, and advances the term past ZooKeeper's accepted epoch, so that new zxids are higher than any
+    /// that clients have seen.
     /// </summary>
     public void End(ReadOnlySpan<byte> acceptedEpoch)
     {
@@ -91,7 +93,10 @@ internal sealed class Takeover(
         return true;
     }
 
-    /// <summary>Continues the log at the first index of an epoch. A journal has no gaps, so a new snapshot has to replace it.</summary>
+    /// <summary>
+    /// Moves the log to the start of a new ZooKeeper epoch. Log indexes follow zxids during an import, so they jump here. The journal
+    /// cannot contain gaps, so it is restarted, and a new snapshot preserves the earlier state.
+    /// </summary>
     private bool TryBeginEpoch(Term epoch, Effects effects)
     {
         _raft.CommitImports();

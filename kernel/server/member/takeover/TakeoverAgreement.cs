@@ -15,11 +15,14 @@ internal sealed class TakeoverAgreement(
     private const int ElectionTimeoutsAwaited = 10;
 
     private readonly Raft _raft = context.Raft;
-    private readonly Digest?[] _states = new Digest?[byte.MaxValue + 1];   // by member, as reported in _term
+    private readonly Digest?[] _states = new Digest?[byte.MaxValue + 1];   // each member's import digest, as reported in _term
     private Term _term;
     private Instant _awaitedUntil, _reportAt;
 
-    /// <summary>Takes the next step. The server is stepped in each heartbeat interval, so this needs no deadline of its own.</summary>
+    /// <summary>
+    /// Advances the agreement on the cluster id and import digest. It needs no timer, because the server runs a step at least once per
+    /// heartbeat interval.
+    /// </summary>
     public void Advance(Effects effects)
     {
         if (!lifecycle.IsTakingOver)
@@ -33,7 +36,8 @@ internal sealed class TakeoverAgreement(
     }
 
     /// <summary>
-    /// Adopts a frame's cluster id if this member's log proposes the same id. Its use proves that the entry is committed.
+    /// Adopts the sender's cluster id if an unapplied membership entry in the local log proposes the same id. A peer uses that id only
+    /// after the entry is committed.
     /// </summary>
     public void Follow(in PeerIdentity sender, Effects effects)
     {
@@ -63,7 +67,7 @@ internal sealed class TakeoverAgreement(
     {
         context.HardState.WriteFinalId(ensemble, effects);
         _raft.UseEnsemble(ensemble);
-        bootstrap.SendHelloToAll(effects);   // provisional members accept the new id only after a hello
+        bootstrap.SendHelloToAll(effects);   // members that still have the provisional id accept the new one only after a hello
     }
 
     private void Finish()

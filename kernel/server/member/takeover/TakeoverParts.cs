@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The takeover from ZooKeeper, as the rest of the server sees it (docs/design/takeover.md).</summary>
+/// <summary>The facade through which the rest of the server drives a takeover from a running ZooKeeper (docs/design/takeover.md).</summary>
 internal sealed class TakeoverParts
 {
     private readonly Raft _raft;
@@ -21,7 +21,10 @@ internal sealed class TakeoverParts
         _reset = new(context, lifecycle, snapshots.Checkpointer, snapshots.Installer);
     }
 
-    /// <summary>Whether the member still follows ZooKeeper. Until that ends, it does nothing else.</summary>
+    /// <summary>
+    /// Whether the member is still importing transactions from ZooKeeper's logs. Meanwhile it serves no clients and takes no part in
+    /// elections.
+    /// </summary>
     public bool IsImporting => _raft.IsImporting;
 
     /// <summary>Whether the member rejects entries and snapshots while it discards an import that differs from the cluster's.</summary>
@@ -48,7 +51,9 @@ internal sealed class TakeoverParts
             _import.Advance(effects);
     }
 
-    /// <summary>Continues the agreement on the imported state, and gives up a state that the ensemble has rejected.</summary>
+    /// <summary>
+    /// Advances the members' comparison of their ZooKeeper imports, and discards this member's import if it differs from the chosen one.
+    /// </summary>
     public void AdvanceAgreement(Effects effects)
     {
         _agreement.Advance(effects);

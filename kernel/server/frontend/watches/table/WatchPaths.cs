@@ -2,7 +2,9 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The watched paths, each stored once. Only <see cref="Shrink"/> changes the number of a path.</summary>
+/// <summary>
+/// Interns the watched paths: each is stored once and identified by a slot number, which only <see cref="Shrink"/> changes.
+/// </summary>
 /// <remarks>The key is the path and not the znode, since a watch may be set before its znode exists.</remarks>
 internal sealed partial class WatchPaths : IBlobOwners
 {
@@ -44,14 +46,17 @@ internal sealed partial class WatchPaths : IBlobOwners
     /// <summary>Returns the bytes of a path, valid until the next <see cref="Free"/> or <see cref="Shrink"/>.</summary>
     public ReadOnlySpan<byte> Bytes(int path) => _blobs[_paths[path].Bytes];
 
-    /// <summary>Finds the number of a path, or <see cref="None"/>.</summary>
+    /// <summary>Returns the slot number of the given path, or <see cref="None"/> if it is not watched.</summary>
     public int Find(ReadOnlySpan<byte> bytes) => Count == 0 ? None : Find(bytes, HashOf(bytes));
 
-    /// <summary>Finds a path that has recursive watches, or <see cref="None"/>. Continues the hash of a shorter prefix.</summary>
+    /// <summary>
+    /// Returns the slot number of the given path if it has recursive watches, or else <see cref="None"/>. <paramref name="hash"/> holds the
+    /// hash state of an ancestor's path, so only the remaining bytes are hashed.
+    /// </summary>
     public int FindRecursive(ReadOnlySpan<byte> bytes, ref Hash64.Prefixes hash) =>
         Find(bytes, HashOf(bytes, ref hash), onlyRecursive: true);
 
-    /// <summary>Returns the number of a path, and adds the path if it is new.</summary>
+    /// <summary>Returns the slot number of the given path, and adds the path if it is new.</summary>
     public int Intern(ReadOnlySpan<byte> bytes)
     {
         var hash = HashOf(bytes);
@@ -70,7 +75,7 @@ internal sealed partial class WatchPaths : IBlobOwners
         return path;
     }
 
-    /// <summary>Frees the number of a path that is no longer watched.</summary>
+    /// <summary>Frees the slot and bytes of a path that is no longer watched.</summary>
     public void Free(int path)
     {
         Invariant.Holds(_paths[path].First == WatchTable.None && _paths[path].DataWatches == 0);
@@ -80,14 +85,15 @@ internal sealed partial class WatchPaths : IBlobOwners
         _blobs.Compact(this);
     }
 
-    /// <summary>Releases some free slots.</summary>
-    /// <param name="renumbered">Gets the new number of each path that has moved.</param>
+    /// <summary>Releases the memory of some free slots, which may move paths to other slots.</summary>
+    /// <param name="renumbered">Called with the new slot number of each moved path.</param>
     public void Shrink(Action<int> renumbered)
     {
         _paths.Shrink((from, to) =>
         {
             _chains.Remove(from);
-            _paths[to] = _paths[from] with { Bytes = _blobs.Store(to, Bytes(from)) };   // a blob knows the number of its owner
+            // A blob records its owner's slot number, so the path's bytes must be stored again under the new number.
+            _paths[to] = _paths[from] with { Bytes = _blobs.Store(to, Bytes(from)) };
             _blobs.Free(_paths[from].Bytes);
             _chains.Add(to);
             Work.Visit(_paths[to].Bytes.Length);
@@ -126,7 +132,7 @@ internal sealed partial class WatchPaths : IBlobOwners
     }
 }
 
-/// <summary>A watched path and the ends of its list of watches.</summary>
+/// <summary>A watched path, with the head and tail of its linked list of watches.</summary>
 internal struct WatchedPath : IHashed
 {
     public uint Hash;
@@ -134,7 +140,7 @@ internal struct WatchedPath : IHashed
     public int First, Last;
     public int DataWatches, RecursiveWatches, OneShotChildWatches;
     public int Next;
-    public WatchKinds OneShots;   // the kinds of one-shot watches that may be in the list; there are none of other kinds
+    public WatchKinds OneShots;   // a superset of the kinds of one-shot watches that are set on this path
 
     readonly uint IHashed.Hash => Hash;
 

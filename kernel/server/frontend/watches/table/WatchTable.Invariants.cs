@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Frontend;
 
 internal sealed partial class WatchTable
 {
-    /// <summary>The counters of a set of watches, recomputed from their kinds.</summary>
+    /// <summary>Watch counts recomputed from scratch, for comparison with the counters that the table maintains.</summary>
     private record struct Tally(int Watches, int Data, int Child, int OneShotChild, int Recursive)
     {
         public void Add(WatchKinds kinds)
@@ -60,7 +60,7 @@ internal sealed partial class WatchTable
             for (var number = FirstOf(connection); number != None; number = _watches[number].NextOfConnection)
             {
                 if (_watches[number].PreviousOfPath != None)
-                    continue;   // each path is checked at its first watch
+                    continue;   // check each path only once, when visiting the head of its watch list
                 var ofPath = CheckListOfPath(_watches[number].Path);
                 paths++;
                 pathsWithData += ofPath.Data > 0 ? 1 : 0;
@@ -82,7 +82,7 @@ internal sealed partial class WatchTable
             Invariant.Holds(watch.Path == pathNumber && watch.PreviousOfPath == previous);
             Invariant.Holds((watch.Kinds & WatchKinds.OneShot & ~path.OneShots) == 0);
 
-            // An event may stop at the first watch that is not persistent.
+            // Persistent watches must come first in a path's list, because firing may stop at the first non-persistent watch.
             if (previous != None && (watch.Kinds & WatchKinds.Lasting) != 0)
                 Invariant.Holds((_watches[previous].Kinds & WatchKinds.Lasting) != 0);
             own.Add(watch.Kinds);

@@ -2,7 +2,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The kinds of watches that a connection may have on a path. They coexist, as since ZooKeeper 3.9.</summary>
+/// <summary>The kinds of watches. As in ZooKeeper 3.9, a connection can have several kinds on the same path.</summary>
 [Flags]
 internal enum WatchKinds : byte
 {
@@ -20,10 +20,10 @@ internal enum WatchKinds : byte
     All = Data | Child | Persistent | Recursive,
 }
 
-/// <summary>The watches: an entry for each pair of path and connection, with the kinds of its watches as bits.</summary>
+/// <summary>Stores all watches, as one entry per (path, connection) pair with a bit for each kind of watch.</summary>
 /// <remarks>
-/// An entry is in three lists at once: the watches of its path (persistent ones first), those of its connection, and a hash bucket of the
-/// pair. So closing a connection costs only its own watches, and no watch is an object. All tables grow in small steps.
+/// Each entry is linked into three lists: the watches of its path (persistent ones first), the watches of its connection, and a hash
+/// bucket. So closing a connection visits only its own watches. Entries are structs, and all tables grow in small steps.
 /// </remarks>
 internal sealed partial class WatchTable
 {
@@ -47,10 +47,10 @@ internal sealed partial class WatchTable
 
     public WatchTable(ulong hashKey) => (_paths, _chains) = (new(hashKey), new(_watches.Slots));
 
-    /// <summary>The number of pairs of path and connection that have a watch.</summary>
+    /// <summary>The number of (path, connection) pairs that have a watch.</summary>
     public int Count => _chains.Count;
 
-    /// <summary>The number of pairs that have a watch for data events: all kinds except one-shot child watches.</summary>
+    /// <summary>The number of (path, connection) pairs that watch for data events, as all kinds but one-shot child watches do.</summary>
     public int DataCount { get; private set; }
 
     /// <summary>The number of connections that have a watch for data events.</summary>
@@ -59,10 +59,10 @@ internal sealed partial class WatchTable
     /// <summary>The number of paths that have a watch for data events.</summary>
     public int PathsWithData { get; private set; }
 
-    /// <summary>The number of pairs that have a watch for child events.</summary>
+    /// <summary>The number of (path, connection) pairs that watch for child events.</summary>
     public int ChildCount { get; private set; }
 
-    /// <summary>The number of pairs that have a recursive watch. While it is 0, events need not visit the parents.</summary>
+    /// <summary>The number of recursive watches. While it is 0, firing an event can skip the znode's ancestors.</summary>
     public int RecursiveCount { get; private set; }
 
     public WorkMeter Work => _paths.Work;
@@ -87,7 +87,7 @@ internal sealed partial class WatchTable
     /// <summary>Returns the number of paths that a connection watches.</summary>
     public int CountOf(int connection) => connection < _connections.Length ? _connections[connection].Count : 0;
 
-    /// <summary>Adds kinds to the watches of a connection on a path.</summary>
+    /// <summary>Sets watches of the given kinds for a connection on a path, in addition to any that it already has there.</summary>
     public void Set(int connection, ReadOnlySpan<byte> path, WatchKinds kinds)
     {
         var number = _paths.Intern(path);
@@ -109,7 +109,7 @@ internal sealed partial class WatchTable
     public int OneShotChildWatchesOn(ReadOnlySpan<byte> path) =>
         _paths.Find(path) is var number and not WatchPaths.None ? _paths[number].OneShotChildWatches : 0;
 
-    /// <summary>Removes kinds from the watches of a connection on a path; returns false if it had none of them.</summary>
+    /// <summary>Removes a connection's watches of the given kinds from a path. Returns false if it had no such watch.</summary>
     public bool TryRemove(int connection, ReadOnlySpan<byte> path, WatchKinds kinds)
     {
         var watch = Find(_paths.Find(path), connection);
@@ -119,7 +119,7 @@ internal sealed partial class WatchTable
         return true;
     }
 
-    /// <summary>Removes watches of a connection, up to a number.</summary>
+    /// <summary>Removes up to <paramref name="max"/> watches of the given connection.</summary>
     /// <returns>How many were removed.</returns>
     public int RemoveAll(int connection, int max)
     {
@@ -130,7 +130,8 @@ internal sealed partial class WatchTable
     }
 
     /// <summary>
-    /// Returns the first watch on a path, and records that the path has no more one-shot watches of some kinds. The caller removes them.
+    /// Returns the head of the path's watch list, and marks the path as having no one-shot watches of the given kinds. The caller must
+    /// remove those watches as it fires them.
     /// </summary>
     /// <param name="path">The path.</param>
     /// <param name="kinds">The kinds that the event matches.</param>
@@ -150,17 +151,22 @@ internal sealed partial class WatchTable
         return watched.First;
     }
 
-    /// <summary>Finds the first watch on an ancestor path, if that path has recursive watches. Continues its parent's hash.</summary>
+    /// <summary>
+    /// Returns the first watch on the ancestor path <paramref name="level"/>, or <c>None</c> if that path has no recursive watches.
+    /// <paramref name="hash"/> carries the path hash over from the previous, shorter ancestor.
+    /// </summary>
     public int FirstAbove(ReadOnlySpan<byte> level, ref Hash64.Prefixes hash) =>
         _paths.FindRecursive(level, ref hash) is var number && number == WatchPaths.None ? None : _paths[number].First;
 
-    /// <summary>Returns the bytes of a watch on a path of this length that no other connection watches.</summary>
+    /// <summary>Returns the memory that one watch needs, including its path, if no other connection watches that path.</summary>
     public static long BytesFor(int pathLength) => pathLength + WatchPaths.SlotBytes + WatchBytes;
 
-    /// <summary>Returns the bytes of the watches of a connection, as if it shared no path.</summary>
+    /// <summary>Returns the memory used by a connection's watches, counting each path in full even if others watch it too.</summary>
     public long BytesOf(int connection) => connection < _connections.Length ? _connections[connection].Bytes : 0;
 
-    /// <summary>Releases about a thousand free slots. Watches get new numbers, and keep their order.</summary>
+    /// <summary>
+    /// Releases about a thousand free slots. This may change the slot numbers of watches, but not their order in any list.
+    /// </summary>
     public void Shrink()
     {
         if (!_watches.CanShrink)
@@ -180,7 +186,7 @@ internal sealed partial class WatchTable
 
     public ReadOnlySpan<byte> PathOf(int watch) => _paths.Bytes(_watches[watch].Path);
 
-    /// <summary>Removes kinds from a watch, and the watch itself if no kind is left.</summary>
+    /// <summary>Clears the given kinds from a watch entry, and removes the entry if no kind is left.</summary>
     public void RemoveKinds(int watch, WatchKinds kinds)
     {
         SetKinds(watch, _watches[watch].Kinds & ~kinds);
