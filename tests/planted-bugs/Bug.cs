@@ -354,7 +354,7 @@ internal enum Bug
     [Planted("Members without a leader", 3, "A member that is asked to stop waits until its uncommitted entries are applied.")]
     StopWaitsForUncommitted,
 
-    [Planted("Reconfigurations", 3, "Recovery treats the whole journal as committed after voters have joined a single member.")]
+    [Planted("Reconfigurations", 1, "Recovery treats the whole journal as committed after voters have joined a single member.")]
     RecoversAsIfAlone,
 
     [Planted("Fault model", 1, "The journal is deleted up to the newest snapshot instead of the oldest that is kept.")]
