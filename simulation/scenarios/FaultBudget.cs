@@ -4,10 +4,10 @@ namespace Quorate.Simulation;
 
 /// <summary>Limits a seed's faults. Without a budget, faults are so dense that the cluster gets little work done.</summary>
 /// <param name="Patterns">The maximum total number of common fault patterns. Rare patterns and failpoints do not count.</param>
-/// <param name="LullAt">The time that divides the faults into those before and those after a lull, or null for no lull.</param>
+/// <param name="LullAt">The time at which a lull (a fault-free period) is inserted: later faults are postponed. Null for no lull.</param>
 internal sealed record FaultBudget(int Patterns, TimeSpan? LullAt = null)
 {
-    /// <summary>Draws the budget of an ordinary seed. One in five has none, and gets a dense storm.</summary>
+    /// <summary>Draws the fault budget of an ordinary seed. Returns null for one seed in five, whose faults are then unlimited.</summary>
     public static FaultBudget? Draw(Scenario plain)
     {
         var chance = plain.Choice("swarm fault limit");
@@ -17,7 +17,10 @@ internal sealed record FaultBudget(int Patterns, TimeSpan? LullAt = null)
         return new(patterns, plain.WarmUp + plain.Storm / 100 * (25 + chance.Below(50)));
     }
 
-    /// <summary>Lets the faults before <see cref="LullAt"/> run their course, and postpones the others until after a lull.</summary>
+    /// <summary>
+    /// Inserts a lull, a period without faults. Faults that begin before <see cref="LullAt"/> run their course, and later faults are
+    /// postponed until after the lull.
+    /// </summary>
     /// <remarks>A fault that waits for a failpoint or a flush can still begin in the lull.</remarks>
     public Scenario WithLull(Scenario scenario)
     {
@@ -39,7 +42,8 @@ internal sealed record FaultBudget(int Patterns, TimeSpan? LullAt = null)
                 return [fault with { At = fault.At + delay }];
             if (EndOf(fault) <= divide)
                 return [fault];
-            if (fault.Kind == FaultKind.Downgrade)   // a member with the previous release is healthy
+            // Running the previous release does not disrupt a member, so a downgrade continues through the lull.
+            if (fault.Kind == FaultKind.Downgrade)
                 return [fault with { Duration = fault.Duration + delay }];
             var before = fault with { Duration = Earlier(EndOf(fault), lullBegins) - fault.At };
             if (fault is not { Kind: FaultKind.Enable, Trigger: null })

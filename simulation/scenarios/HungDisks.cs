@@ -2,10 +2,12 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The part of the swarm in which the disk for one kind of file hangs, while the other disks of the member work.</summary>
+/// <summary>
+/// Generates scenarios in which a member's I/O hangs for one kind of file, such as snapshots, while its other files still work.
+/// </summary>
 internal static class HungDisks
 {
-    /// <summary>Adds hangs to the ordinary faults of every eighth world. A snapshot begins in each hang.</summary>
+    /// <summary>Adds disk hangs to one scenario in eight. Each affected member is told to take a snapshot just as its disk hangs.</summary>
     public static Scenario Vary(Scenario scenario)
     {
         var chance = scenario.Choice("swarm hangs");
@@ -24,7 +26,10 @@ internal static class HungDisks
         return Deployments.WithFaults(WithoutRoomForSnapshots(scenario), faults);
     }
 
-    /// <summary>Lets a disk hang in a healthy world. The leadership must move only if the others could do better.</summary>
+    /// <summary>
+    /// Generates a scenario with a hung disk in an otherwise healthy cluster. Leadership must move only if the leader's disk hangs and the
+    /// followers' disks do not.
+    /// </summary>
     public static Scenario Draw(Scenario quiet)
     {
         var chance = quiet.Choice("swarm hung disk");
@@ -38,8 +43,8 @@ internal static class HungDisks
     }
 
     /// <summary>
-    /// Lets the snapshots of the member with the highest priority hang while it leads. Then its successor fails or gives the leadership
-    /// up, so that the member has every reason to lead again.
+    /// Hangs the snapshot disk of member 1, which leads because it has the highest priority. Later, its successor fails or gives up
+    /// leadership, which tempts the cluster to re-elect member 1 while its disk still hangs.
     /// </summary>
     private static Scenario WithHandover(Scenario scenario, ref RandomStream chance)
     {
@@ -53,7 +58,9 @@ internal static class HungDisks
         };
     }
 
-    /// <summary>Hangs the other members' disks too: either during a snapshot, or while idle, so that they are unaware of it.</summary>
+    /// <summary>
+    /// Hangs the followers' disks too: either during a snapshot, or on an idle file, so that the followers do not notice the hang.
+    /// </summary>
     private static Scenario WithFollowersHung(Scenario scenario, ref RandomStream chance)
     {
         var faults = chance.Below(2) == 0 ? Hang("others", "snapshot") : ["at 4s hang others for 5.5s superblock"];
@@ -69,7 +76,9 @@ internal static class HungDisks
     private static List<string> Hang(string target, params string[] kinds) =>
         [.. kinds.Distinct().Select(kind => $"at 4s hang {target} for 5.5s {kind}"), $"at 4s snapshot {target}"];
 
-    /// <summary>Makes even the smallest write wait while a snapshot waits for its disk.</summary>
+    /// <summary>
+    /// Shrinks the snapshot buffers to the minimum, so that even the smallest write blocks while a snapshot waits for its disk.
+    /// </summary>
     private static Scenario WithoutRoomForSnapshots(Scenario scenario) =>
         scenario with { Limits = scenario.Limits with { SnapshotBytesInFlight = 1, SnapshotOverflowBytes = 0 } };
 }

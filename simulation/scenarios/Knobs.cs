@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>A named value in the text of a scenario.</summary>
+/// <summary>A name=value option in a scenario file, with the functions that print and parse it.</summary>
 /// <param name="Name">The name in the text.</param>
 /// <param name="Get">Prints the value.</param>
 /// <param name="Set">
@@ -26,7 +26,7 @@ internal sealed record Knob<T>(string Name, Func<T, string> Get, Func<T, string,
         new(name, record => string.Join(',', get(record)), (record, text) => set(record, text.Length == 0 ? [] : text.Split(',')));
 }
 
-/// <summary>All named values of a scenario that have a default. The text contains only those that differ from it.</summary>
+/// <summary>The name=value options of scenario files. A printed scenario omits the options that have their default value.</summary>
 internal static class Knobs
 {
     public static readonly Knob<Settings>[] Settings =

@@ -2,7 +2,9 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The part of the swarm that draws takeovers from ZooKeeper, exports to it, and members of another ensemble.</summary>
+/// <summary>
+/// Generates scenarios with a takeover from ZooKeeper, an export to ZooKeeper, or interference from the members of another cluster.
+/// </summary>
 internal static class Migrations
 {
     private static readonly TimeSpan LongerStorm = TimeSpan.FromSeconds(3);
@@ -17,7 +19,10 @@ internal static class Migrations
     private static Scenario DrawWithoutUpgrade(Scenario plain) =>
         Without(DrawOrdinary(plain), static fault => fault.Kind is FaultKind.Downgrade or FaultKind.Commit);
 
-    /// <summary>Lets ZooKeeper end before or during the storm. Some members take over late, and some fail while they take over.</summary>
+    /// <summary>
+    /// Adds a takeover from a ZooKeeper cluster that shuts down before or during the storm phase. Some members take over late, and some
+    /// crash during the takeover.
+    /// </summary>
     private static Scenario WithTakeover(Scenario scenario)
     {
         var chance = scenario.Choice("swarm takeover");
@@ -33,10 +38,12 @@ internal static class Migrations
             if (chance.Below(2) == 0)
                 faults.Add($"at {at}ms {Pick(ref chance, "crash", "kill")} {id} for {1 + chance.Below(1000)}ms {cue}".TrimEnd());
         }
-        if (scenario.ChangesMembers)   // the operator waits for the end of the takeover
+        // Postpone the faults, including reconfigs, because an operator would wait for the takeover to finish.
+        if (scenario.ChangesMembers)
             scenario = scenario with { Faults = [.. scenario.Faults.Select(fault => fault with { At = fault.At + LongerStorm })] };
         var zooKeeper = DrawZooKeeper(ref chance) with { End = TimeSpan.FromMilliseconds(end) };
-        if (zooKeeper.HasDifferences)   // a member that discards its import needs the others for repair
+        // A member whose ZooKeeper data differs discards its import and is repaired by the other members, so they must stay healthy.
+        if (zooKeeper.HasDifferences)
             scenario = Without(scenario, static fault => fault.IsCorruption) with { Core = [], Others = OthersState.Well };
         return Deployments.WithFaults(scenario, faults) with
         {
@@ -60,8 +67,8 @@ internal static class Migrations
     };
 
     /// <summary>
-    /// Connects two clusters through wrong addresses and swapped disks. Usually both began with a takeover from ZooKeeper. Either may have
-    /// the higher term.
+    /// Adds a second cluster, and mixes the two up through wrong addresses and swapped disks. Usually both clusters began with a takeover
+    /// from ZooKeeper. Either may have the higher term.
     /// </summary>
     private static Scenario WithStrangers(Scenario scenario)
     {
@@ -87,17 +94,21 @@ internal static class Migrations
         return Deployments.WithFaults(scenario, faults);
     }
 
-    /// <summary>Stops all writes among the ordinary faults. In half of these worlds a rollback window lets the sessions continue.</summary>
+    /// <summary>
+    /// Adds an export to ZooKeeper, which stops all writes, in the middle of the ordinary faults. In half of the scenarios the rollback
+    /// window is open, so sessions survive the export.
+    /// </summary>
     private static Scenario WithExport(Scenario scenario)
     {
         var chance = scenario.Choice("swarm export");
         var rollbackWindowEnd = new WallTime(Pick(ref chance, 0, long.MaxValue));
-        // The export needs its member to stay available, and the new cluster needs all members and correct clocks.
+        // Remove the faults that would break the export: the exporting member must stay available, and the cluster that starts from the
+        // export needs all its members and correct clocks.
         scenario = Without(scenario, static fault => fault.IsCorruption || fault.Kind is FaultKind.Jump or FaultKind.Reconfig);
         var export = $"at {Deployments.During(scenario, ref chance)}ms export {1 + chance.Below(scenario.Members)}";
         return Deployments.WithFaults(scenario, [$"{export} for {1 + chance.Below(Pick(ref chance, 200, 5000))}ms"]) with
         {
-            // An import counts the usage of quotas anew, as ZooKeeper does at each start. The model does not.
+            // Avoid the quota workload. An import recalculates quota usage, as ZooKeeper does at startup, but the checker's model does not.
             Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "quotas" ? plan with { Workload = "mixed" } : plan)],
             Core = [],
             Others = OthersState.Well,

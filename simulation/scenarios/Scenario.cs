@@ -10,7 +10,7 @@ internal sealed record Scenario
     /// <summary>The maximum number of voters, and also of observers and of spares.</summary>
     public const int MembersMax = 32;
 
-    /// <summary>The maximum number of clients in a fleet.</summary>
+    /// <summary>The maximum number of processes in a fleet (a group of identical clients).</summary>
     public const int FleetMax = 10_000;
 
     public ulong Seed { get; init; } = 1;
@@ -27,10 +27,13 @@ internal sealed record Scenario
     /// <summary>The settings of all members, except for the id and the list of members.</summary>
     public Settings Settings { get; init; } = new();
 
-    /// <summary>The priorities of the servers, in the order of their ids. Further servers have 0.</summary>
+    /// <summary>The leader election priority of each server, in id order. Servers beyond the end of the list have priority 0.</summary>
     public IReadOnlyList<int> Priorities { get; init; } = [];
 
-    /// <summary>The server lines that differ from the usual addresses, each in the configuration of one member.</summary>
+    /// <summary>
+    /// Per-member overrides of the server.N configuration lines: member <c>Reader</c> is configured with <c>Line</c> instead of that
+    /// server's default addresses.
+    /// </summary>
     public IReadOnlyList<(ServerId Reader, EnsembleMember Line)> Lines { get; init; } = [];
 
     public Limits Limits { get; init; } = SmallLimits;
@@ -44,25 +47,29 @@ internal sealed record Scenario
     /// <summary>The maximum drift of the clocks, in parts per million.</summary>
     public int Drift { get; init; } = 200;
 
-    /// <summary>The maximum drift that contenders assume, in parts per million.</summary>
+    /// <summary>The bound on clock drift that lock clients assume when they compute their leases, in parts per million.</summary>
     public int AssumedDrift { get; init; } = 1000;
 
-    /// <summary>The first sequence number in each container. A high value makes lock queues exhaust their counters early.</summary>
+    /// <summary>
+    /// The initial sequence counter of each container znode. A high value makes lock queues run out of sequence numbers early.
+    /// </summary>
     public int FirstSequenceNumber { get; init; }
 
     /// <summary>The average delay with which a process's timers fire.</summary>
     public TimeSpan TimerLateness { get; init; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>The time that a process needs for an empty batch. This and the next three come from bench/docs/simulator.md.</summary>
+    /// <summary>
+    /// The fixed CPU time of a batch. This default and the next three come from the measurements in bench/docs/simulator.md.
+    /// </summary>
     public TimeSpan BatchTime { get; init; } = TimeSpan.FromMicroseconds(16);
 
     /// <summary>The additional time for each input of a batch.</summary>
     public TimeSpan InputTime { get; init; } = TimeSpan.FromTicks(14);
 
-    /// <summary>The additional time for each client or member that a batch sends to: the system calls on its socket.</summary>
+    /// <summary>The additional CPU time for each client or member that a batch sends data to. It models the socket system calls.</summary>
     public TimeSpan SendTime { get; init; } = TimeSpan.FromMicroseconds(9);
 
-    /// <summary>The additional time for 1,000 bytes of counted work (kernel/docs/design/limits.md#work).</summary>
+    /// <summary>The additional CPU time per 1,000 bytes that the kernel touches (kernel/docs/design/limits.md#work).</summary>
     public TimeSpan WorkTime { get; init; } = TimeSpan.FromTicks(2);
 
     /// <summary>The time to accept and close a client socket. Every connection attempt costs this, even an abandoned one.</summary>
@@ -71,13 +78,13 @@ internal sealed record Scenario
     /// <summary>The time to set up an admitted connection. Its session and requests are charged separately, per batch.</summary>
     public TimeSpan ConnectionTime { get; init; } = TimeSpan.FromMicroseconds(30);
 
-    /// <summary>The additional time for a handshake of mutual TLS, in two steps with a round trip between them.</summary>
+    /// <summary>The additional CPU time for a mutual TLS handshake. It is charged in two steps, one round trip apart.</summary>
     public TimeSpan TlsTime { get; init; } = TimeSpan.FromMicroseconds(3560);
 
     /// <summary>Whether clients connect with TLS.</summary>
     public bool Tls { get; init; }
 
-    /// <summary>Whether members report requests for an audit log.</summary>
+    /// <summary>Whether audit logging is enabled on the members.</summary>
     public bool HasAuditLog { get; init; } = true;
 
     /// <summary>The factor by which the CPU times above are multiplied for members.</summary>
@@ -86,28 +93,34 @@ internal sealed record Scenario
     /// <summary>The maximum number of inputs in a batch.</summary>
     public int BatchInputs { get; init; } = 256;
 
-    /// <summary>The number of consecutive failed starts after which a member is given up.</summary>
+    /// <summary>The number of consecutive failed starts after which the simulator stops restarting a member.</summary>
     public int FailedStartsMax { get; init; } = 3;
 
     public NetworkPlan Network { get; init; } = new();
 
-    /// <summary>The zone of each server, by id. Further servers are in zone 1.</summary>
+    /// <summary>The network zone of each server, in id order. Servers beyond the end of the list are in zone 1.</summary>
     public IReadOnlyList<int> Zones { get; init; } = [];
 
-    /// <summary>The links between zones that differ from <see cref="Network"/>.</summary>
+    /// <summary>Overrides of the latency and bandwidth in <see cref="Network"/> for particular pairs of zones.</summary>
     public IReadOnlyList<ZoneLink> Links { get; init; } = [];
 
     public DiskPlan Disk { get; init; } = new();
 
-    /// <summary>The ZooKeeper that the voters and observers take over; null if they begin with empty disks.</summary>
+    /// <summary>The ZooKeeper cluster whose data the voters and observers take over, or null if they start with empty disks.</summary>
     public ZooKeeperPlan? ZooKeeper { get; init; }
 
-    /// <summary>The ZooKeeper that the second cluster takes over. That cluster exists only if a fault needs it.</summary>
+    /// <summary>
+    /// The ZooKeeper data that a second, unrelated cluster starts from. The second cluster is simulated only if a stranger or swap fault
+    /// needs it.
+    /// </summary>
     public ZooKeeperPlan? OtherZooKeeper { get; init; }
 
     public IReadOnlyList<ClientPlan> Clients { get; init; } = [];
 
-    /// <summary>The clients, followed by the fleets' additional processes. Process i of client n has the number n + i × clients.</summary>
+    /// <summary>
+    /// One plan per client process: first <see cref="Clients"/>, then the extra processes of each client with a count above 1. Extra
+    /// process i of client n is numbered n + i × <c>Clients.Count</c>.
+    /// </summary>
     public IEnumerable<ClientPlan> Processes => Clients.Concat(Clients.SelectMany(fleet =>
         Enumerable.Range(1, fleet.Count - 1).Select(i => fleet with { Number = fleet.Number + i * Clients.Count })));
 
@@ -128,22 +141,27 @@ internal sealed record Scenario
     /// <summary>The time that the healthy majority gets to converge after the storm.</summary>
     public TimeSpan Calm { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Whether the calm phase lasts until raised election timeouts must have come down.</summary>
+    /// <summary>
+    /// Whether the calm phase is extended until any election timeouts that were raised during the faults should be back to normal.
+    /// </summary>
     public bool HasLongCalm { get; init; }
 
     /// <summary>Whether the run ends with the <see cref="Baseline"/> check.</summary>
     public bool ChecksBaseline { get; init; }
 
     /// <summary>
-    /// The majority that is healthy in the calm phase. <see cref="FaultAtlas"/> decides which corruption they may suffer.
+    /// The majority of members that is healed in the calm phase and must then make progress. <see cref="FaultAtlas"/> limits the disk
+    /// corruption that these members may suffer.
     /// </summary>
     /// <remarks>The core matters only in the calm phase. By default all members belong to it.</remarks>
     public IReadOnlyList<ServerId> Core { get => field.Count > 0 ? field : [.. Ids]; init; } = [];
 
-    /// <summary>The state of the other members in the calm phase.</summary>
+    /// <summary>The state of the members outside <see cref="Core"/> during the calm phase.</summary>
     public OthersState Others { get; init; }
 
-    /// <summary>The servers that are down in the calm of a run with reconfigs, for as long as no majority needs them.</summary>
+    /// <summary>
+    /// In a run with reconfigs, the servers that are kept down during the calm phase unless they are needed for a quorum.
+    /// </summary>
     public IReadOnlyList<ServerId> Absent { get; init; } = [];
 
     /// <summary>The number of servers: voters, observers and spares.</summary>
@@ -152,7 +170,9 @@ internal sealed record Scenario
     /// <summary>Whether the scenario runs user code. The code then decides how long each phase lasts.</summary>
     public bool HasPrograms => Clients.Any(static client => client.Program is not null);
 
-    /// <summary>Whether all clocks stay within the drift that contenders assume. Then no client acts without holding the lock.</summary>
+    /// <summary>
+    /// Whether all clocks stay within <see cref="AssumedDrift"/>. If so, a client must never act as the holder of a lock that it has lost.
+    /// </summary>
     public bool IsWithinBound =>
         Drift <= AssumedDrift && Faults.All(fault => fault.Kind != FaultKind.Rate || Math.Abs(fault.Amount) <= AssumedDrift);
 
@@ -162,7 +182,7 @@ internal sealed record Scenario
     /// <summary>Whether a client runs the .NET client and its recipes.</summary>
     public bool HasDotnetClients => Clients.Any(static client => client.Workload == DotnetComputer.Workload);
 
-    /// <summary>Whether a client deletes the znodes of contenders.</summary>
+    /// <summary>Whether a client evicts lock holders and waiters by deleting their znodes.</summary>
     public bool HasEvictions => Clients.Any(static client => client.Workload == Evictor.Name);
 
     /// <summary>Whether a reconfig or the autopilot may change the membership.</summary>
@@ -172,12 +192,12 @@ internal sealed record Scenario
 
     public bool HasMoves => Has(FaultKind.Move, FaultKind.Clone);
 
-    /// <summary>Whether a new ensemble may replace the first one.</summary>
+    /// <summary>Whether a restore, import or export may replace the original cluster with a new one.</summary>
     public bool HasCutovers => Has(FaultKind.Restore, FaultKind.Import, FaultKind.Export);
 
     public IEnumerable<ServerId> Ids => Enumerable.Range(1, Servers).Select(static id => new ServerId((byte)id));
 
-    /// <summary>Limits that let many worlds fit into one process.</summary>
+    /// <summary>Reduced server limits, so that many simulated clusters fit into the memory of one process.</summary>
     public static Limits SmallLimits { get; } = new()
     {
         FrameBytes = 32 << 10,
@@ -193,12 +213,14 @@ internal sealed record Scenario
         Sessions = 10_000,
     };
 
-    /// <summary>Returns the random stream for a choice of the swarm.</summary>
+    /// <summary>Returns the random stream with the given name, derived from the seed, for use in generating the scenario.</summary>
     public RandomStream Choice(string name) => new(Seed, name);
 
     public int ZoneOf(int node) => node >= Servers ? Clients[node - Servers].Zone : node < Zones.Count ? Zones[node] : 1;
 
-    /// <summary>Returns the address of the client at a node, and the identities that a host verifies for it.</summary>
+    /// <summary>
+    /// Returns the IP address of the client on the given network node, and the identities that a server's host authenticates it as.
+    /// </summary>
     public (string Address, Checking.ProvenIdentity[] Verified) OriginOf(int node) => (
         Clients[node - Servers].Address ?? string.Create(CultureInfo.InvariantCulture, $"10.1.0.{node}"),
         Clients[node - Servers].Identity.Split(':', 2) is [var scheme, var id] ? [new(scheme, id)] : []);
@@ -283,7 +305,10 @@ internal sealed record Scenario
     /// </summary>
     public uint NewestFormat => Has(FaultKind.Downgrade) ? FormatVersion.ForTests : FormatVersion.Newest;
 
-    /// <summary>Returns the settings of a server. A spare knows the members and itself, but the members do not know it.</summary>
+    /// <summary>
+    /// Returns the settings of the given server. A spare's configuration lists the members and the spare itself, whereas the members'
+    /// configurations list no spares.
+    /// </summary>
     /// <param name="id">The server.</param>
     /// <param name="common">The settings of all members, or null for <see cref="Settings"/>.</param>
     public Settings SettingsOf(ServerId id, Settings? common = null) => (common ?? Settings) with
@@ -356,15 +381,15 @@ internal sealed record Scenario
 /// <summary>The state of the members outside the core in the calm phase.</summary>
 internal enum OthersState
 {
-    /// <summary>They are healthy, too.</summary>
+    /// <summary>The members outside the core are healthy, too.</summary>
     Well,
-    /// <summary>They are down.</summary>
+    /// <summary>The members outside the core are down.</summary>
     Down,
-    /// <summary>They run, but are cut off from all others.</summary>
+    /// <summary>The members outside the core run, but can neither send nor receive.</summary>
     CutOff,
-    /// <summary>They run and can send, but receive nothing.</summary>
+    /// <summary>The members outside the core can send, but receive nothing.</summary>
     OnlySends,
-    /// <summary>They run and receive, but cannot send.</summary>
+    /// <summary>The members outside the core can receive, but cannot send.</summary>
     OnlyReceives,
 }
 
@@ -382,13 +407,16 @@ internal sealed record ClientPlan
     /// <summary>The IP address of the client's computer, or null for one in 10.1.0.0/24.</summary>
     public string? Address { get; init; }
 
-    /// <summary>The identity that hosts verify, as in x509:CN=bob; empty for none.</summary>
+    /// <summary>The identity that servers authenticate this client as, such as x509:CN=bob; empty for none.</summary>
     public string Identity { get; init; } = "";
 
     /// <summary>The requests that the "script" workload sends.</summary>
     public IReadOnlyList<ScriptedRequest> Script { get; init; } = [];
 
-    /// <summary>The number of processes. Several are a fleet: they share their links, and a fault hits them all.</summary>
+    /// <summary>
+    /// The number of identical client processes. More than one form a fleet, which shares its network links and is hit by faults as a
+    /// whole.
+    /// </summary>
     public int Count { get; init; } = 1;
 
     /// <summary>The earliest time at which a process starts.</summary>
@@ -397,15 +425,15 @@ internal sealed record ClientPlan
     /// <summary>The time after <see cref="Start"/> within which each process starts.</summary>
     public TimeSpan Spread { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The name of a computer with user code, or null for a client with a workload.</summary>
+    /// <summary>The machine's name if this client runs user code, or null if it runs a built-in workload.</summary>
     public string? Program { get; init; }
 
     /// <summary>The number of operations. After the last, the client only keeps its session alive.</summary>
     public int Operations { get; init; } = 1000;
 
     /// <summary>
-    /// The number of names that the client uses for children of a znode. With few names clients conflict often; with many there is much to
-    /// watch and to list.
+    /// The number of distinct child names that the client uses under a znode. Few names cause frequent conflicts between clients; many
+    /// names cause many watches and long child lists.
     /// </summary>
     public int NameCount { get; init; } = 3;
 
@@ -423,34 +451,45 @@ internal sealed record ClientPlan
     /// <summary>The request timeout of the "dotnet" workload.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Whether a contender also writes to the tree while it holds a lock, with guarded writes.</summary>
+    /// <summary>Whether the client writes while it holds a lock, using transactions that fail if its lock znode is gone.</summary>
     public bool WritesGuarded { get; init; }
 
     /// <summary>The requests that a contender sends while it holds a lock.</summary>
     public HolderHabit Habit { get; init; }
 
-    /// <summary>The witness on the client's computer. It survives a kill of the client, but not a crash.</summary>
+    /// <summary>
+    /// The kind of witness on the client's machine: a process that closes the client's session once the client has exited. The witness
+    /// survives when the client process is killed, but not when the machine crashes.
+    /// </summary>
     public WitnessKind Witness { get; init; }
 
-    /// <summary>The bytes of data in each write of a flooder, or in each znode of a filler.</summary>
+    /// <summary>The data size in bytes: per write for the flooder workload, or per znode for the filler workload.</summary>
     public int WriteBytes { get; init; }
 
-    /// <summary>What <see cref="Checking.LoadRecovery"/> demands for the client.</summary>
+    /// <summary>The service guarantee that <see cref="Checking.LoadRecovery"/> checks for this client.</summary>
     public Promise Promise { get; init; }
 }
 
-/// <summary>The service that a client of the steady load is guaranteed during and after a disturbance.</summary>
+/// <summary>
+/// The level of service that a client with a steady background load must receive during and after an overload or a fault.
+/// </summary>
 internal enum Promise
 {
     /// <summary>No guarantee: the client is not part of the steady load.</summary>
     None,
-    /// <summary>It is served again in time.</summary>
+    /// <summary>The client is served again within a time limit after the disturbance.</summary>
     Recovers,
-    /// <summary>It also keeps its connection and gets its pongs. Only a fault may delay its other requests.</summary>
+    /// <summary>
+    /// In addition to recovering, the client keeps its connection and gets replies to its pings. Only an injected fault may delay its other
+    /// requests.
+    /// </summary>
     Stays,
 }
 
-/// <summary>The requests that a lock holder sends. Only some of their replies may extend its lease.</summary>
+/// <summary>
+/// The kind of request that a client sends while it holds a lock. This matters because only replies that the leader has confirmed may
+/// extend the client's lease.
+/// </summary>
 internal enum HolderHabit
 {
     /// <summary>Only the pings of the client.</summary>

@@ -3,7 +3,7 @@ namespace Quorate.Simulation;
 /// <summary>Prints and parses numbers and time spans in scenarios: 12.5s, 200us, 500ppm, x20, c3.</summary>
 internal static class ScenarioValueText
 {
-    private const long SecondsMax = 1_000_000_000;   // sums of such spans still fit into the simulated clocks
+    private const long SecondsMax = 1_000_000_000;   // small enough that adding several durations cannot overflow a simulated clock
 
     private static readonly (string Unit, long Ticks)[] Units =
         [("ms", TimeSpan.TicksPerMillisecond), ("us", TimeSpan.TicksPerMicrosecond), ("s", TimeSpan.TicksPerSecond)];
@@ -58,7 +58,7 @@ internal static class ScenarioValueText
         text.EndsWith("ppm", StringComparison.Ordinal) ? ParseInt(text[..^3])
             : throw new FormatException($"'{text}' is not a rate, such as 200ppm");
 
-    /// <summary>Prints an enum member with a small first letter.</summary>
+    /// <summary>Returns the name of an enum value in camelCase.</summary>
     public static string Name<T>(T value) where T : struct, Enum
     {
         var name = value.ToString();

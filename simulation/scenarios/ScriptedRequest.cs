@@ -4,9 +4,9 @@ namespace Quorate.Simulation;
 
 /// <summary>A request that a scenario spells out field by field, as in <c>send 3s delete /a -1 -> noNode</c>.</summary>
 /// <param name="Text">The words after "send".</param>
-/// <param name="At">The earliest time to send it, in true time.</param>
+/// <param name="At">The earliest time to send the request, by the simulator's clock rather than the client's drifting clock.</param>
 /// <param name="Op">The operation.</param>
-/// <param name="Record">The fields in the encoding of the protocol.</param>
+/// <param name="Record">The request's fields in ZooKeeper's wire format (Jute).</param>
 /// <param name="Expected">The result that the reply must have, or null for any that the checkers accept.</param>
 internal sealed partial record ScriptedRequest(string Text, TimeSpan At, OpCode Op, byte[] Record, ErrorCode? Expected)
 {

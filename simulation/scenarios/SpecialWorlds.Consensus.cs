@@ -4,10 +4,13 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds for changes of the leader and of the membership.
+// Scenario generators that test leader changes and membership changes.
 internal static partial class SpecialWorlds
 {
-    /// <summary>Lets an operator move the leadership among members with priorities. Many moves outlast the stabilization time.</summary>
+    /// <summary>
+    /// Has an operator repeatedly transfer leadership among members with different priorities. Many transfers are far enough apart that the
+    /// cluster could move leadership back to the highest priority in between.
+    /// </summary>
     public static Scenario WithMovesUnderPriorities(Scenario scenario)
     {
         const int StormMilliseconds = 20_000, PriorityMax = 7;
@@ -30,7 +33,8 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>
-    /// Partitions a two-member cluster just before the leader appends its own removal. Only that member is electable afterwards.
+    /// Partitions a two-member cluster just before the leader appends the entry that removes itself. Afterwards only the removed leader can
+    /// win an election, because it has the longer log.
     /// </summary>
     public static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario) with
     {
@@ -42,8 +46,9 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>
-    /// Reconfigures a follower to be the only voter, and drops its responses so that the change is not committed. Its apply lag keeps it
-    /// from electing itself. Another member requests its vote, before or after a restart that makes it treat the change as committed.
+    /// Reconfigures the cluster so that a follower becomes the only voter, and drops the follower's responses so that the change is not
+    /// committed. The follower applies entries slowly, which keeps it from electing itself. Another member then requests its vote, either
+    /// before or after a restart that makes the follower treat the change as committed.
     /// </summary>
     public static Scenario WithOnlyVoterAndRival(Scenario scenario)
     {
@@ -65,7 +70,8 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>
-    /// Grows a single server to three. During or after the change, it is partitioned with an unreplicated entry, and restarts.
+    /// Grows a single-server cluster to three members. During or after the reconfig, the original server is partitioned while it has an
+    /// unreplicated entry, and then restarts.
     /// </summary>
     public static Scenario WithGrowth(Scenario scenario)
     {
@@ -79,7 +85,10 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Cuts off a single server in a joint membership. It is the majority of the old voters, and must confirm no sync.</summary>
+    /// <summary>
+    /// Partitions the original server while a cluster that grows from one to three members is in joint consensus. That server alone is a
+    /// majority of the old voters but not of the new ones, so it must not confirm any sync request.
+    /// </summary>
     public static Scenario WithCutWhileJoint(Scenario scenario) => WithClients(WithOperator(scenario) with
     {
         Spares = 2,
@@ -87,7 +96,8 @@ internal static partial class SpecialWorlds
     }, "syncers", 4);
 
     /// <summary>
-    /// Gives a cut-off leader a longer log than its successor has. It then asks for votes, or gets a snapshot that ends within its log.
+    /// Makes a partitioned leader accumulate a longer log than its successor's. After the partition heals, the old leader either campaigns,
+    /// or receives a snapshot whose last index lies within its stale log.
     /// </summary>
     public static Scenario WithLongerStaleLog(Scenario scenario)
     {

@@ -4,10 +4,13 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds for clients that know only ZooKeeper.
+// Scenario generators for standard ZooKeeper clients, which use none of Quorate's extensions.
 internal static partial class SpecialWorlds
 {
-    /// <summary>Has Java clients poll a follower whose touch reports go unconfirmed. The follower must disconnect them in time.</summary>
+    /// <summary>
+    /// Has Java clients poll a follower whose reports of session activity (touch reports) are never confirmed by the leader. The follower
+    /// must disconnect these clients before the leader can expire their sessions.
+    /// </summary>
     public static Scenario WithUnheardFollower(Scenario scenario)
     {
         var chance = scenario.Choice("swarm unheard follower");
@@ -16,7 +19,8 @@ internal static partial class SpecialWorlds
             "drop leader -> follower for 8s confirmed", "cut follower -> others for 8s");
         List<Fault> faults = [Parse($"at {3000 + chance.Below(1000)}ms {outage}")];
         if (chance.Below(2) == 0)
-            faults.Add(Parse("at 4s cut leader -> follower for 1100ms every 1500ms"));   // it loses its leader, and finds it again
+            // The follower repeatedly loses and regains contact with the leader.
+            faults.Add(Parse("at 4s cut leader -> follower for 1100ms every 1500ms"));
         return scenario with
         {
             Storm = TimeSpan.FromSeconds(10),
@@ -35,7 +39,8 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>
-    /// Pauses throttled clients while the maximum session timeout is hours long. Expiry must follow their own short timeouts.
+    /// Pauses clients that the server is throttling, with the maximum session timeout set to many hours. Their sessions must expire based
+    /// on their own short timeouts, not on that maximum.
     /// </summary>
     public static Scenario WithFrozenClients(Scenario scenario)
     {

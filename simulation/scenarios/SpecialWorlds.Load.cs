@@ -4,7 +4,7 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds for full logs, full queues and little memory.
+// Scenario generators that test overload: full logs, full queues and low memory.
 internal static partial class SpecialWorlds
 {
     /// <summary>
@@ -93,7 +93,10 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Lets slow and fast clients read large znodes from members with little memory.</summary>
-    /// <remarks>Half of these worlds have the ordinary faults. In the others, slow clients pause until the host closes them.</remarks>
+    /// <remarks>
+    /// Half of the scenarios have the ordinary random faults. In the other half, the slow clients pause until the server closes their
+    /// connections.
+    /// </remarks>
     public static Scenario WithLittleMemory(Scenario scenario)
     {
         var chance = scenario.Choice("swarm little memory");
@@ -115,7 +118,10 @@ internal static partial class SpecialWorlds
         return scenario with { Faults = [Parse($"at 3s pause {string.Join(',', slow)} for 2800ms")] };
     }
 
-    /// <summary>Caches even short replies, and has new znodes reuse the tree slots of cached znodes, amid the ordinary faults.</summary>
+    /// <summary>
+    /// Tests for stale cached replies: even short replies are cached, and clients delete and create znodes so that new znodes reuse the
+    /// tree slots of cached ones. The ordinary random faults also apply.
+    /// </summary>
     public static Scenario WithReusedSlots(Scenario scenario)
     {
         scenario = scenario with
@@ -126,7 +132,10 @@ internal static partial class SpecialWorlds
         return scenario with { Faults = new SwarmFaults(scenario).Draw() };
     }
 
-    /// <summary>Lets the followers apply and answer writes long before their leader does. A sync must still show these writes.</summary>
+    /// <summary>
+    /// Slows down the leader's state machine, so that followers apply and acknowledge writes long before the leader applies them. A read
+    /// after a sync must still see these writes.
+    /// </summary>
     public static Scenario WithLeaderBehind(Scenario scenario) => WithClients(scenario with
     {
         BatchTime = TimeSpan.FromMilliseconds(4),

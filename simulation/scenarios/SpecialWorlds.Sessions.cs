@@ -4,10 +4,12 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds for the expiry of sessions.
+// Scenario generators that test session expiry.
 internal static partial class SpecialWorlds
 {
-    /// <summary>Makes the members late for every batch. The session of a client that stops must expire in time all the same.</summary>
+    /// <summary>
+    /// Overloads the members so that they start every batch late. The session of a paused client must still expire on time.
+    /// </summary>
     public static Scenario WithBusyMembers(Scenario scenario)
     {
         var readers = 6 * scenario.Members;
@@ -23,7 +25,8 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>
-    /// Pauses a member again and again. The sessions of a silent client and of a throttled client that stops must expire.
+    /// Pauses a member repeatedly. Despite the pauses, two sessions must expire: that of a silent client, and that of a client that freezes
+    /// while it is throttled.
     /// </summary>
     public static Scenario WithRegularPauses(Scenario scenario) => WithClients(WithClients(scenario with
     {
@@ -34,9 +37,12 @@ internal static partial class SpecialWorlds
         Faults = [Parse("at 3s pause c1 for 40s"), .. Enumerable.Range(6, 80).Select(n => Parse($"at {500 * n}ms pause 1 for 300ms"))],
     }, SlowReaderClient.Name, 1), Intruder.Name, 1);
 
-    /// <summary>Pauses all contenders beyond their session timeout, often while a lock is on its way to one of them (S-44).</summary>
+    /// <summary>
+    /// Pauses all lock clients for longer than their session timeout, often just as the lock is being granted to one of them (S-44).
+    /// </summary>
     /// <remarks>
-    /// They all rejoin the queue simultaneously. In half of the seeds the counter is exhausted, so all get the same sequence number.
+    /// The clients all rejoin the lock queue simultaneously. In half of the seeds the parent znode's sequence counter is exhausted, so they
+    /// all get the same sequence number.
     /// </remarks>
     public static Scenario WithPausedContenders(Scenario scenario)
     {
@@ -54,7 +60,8 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>
-    /// Queues bursts of requests at members whose timers are on time. A session whose ping is queued behind them must not expire.
+    /// Builds up a backlog of requests in the members' input queues, while their timers still fire on time. A session must not expire while
+    /// its ping waits in the backlog.
     /// </summary>
     public static Scenario WithQueuedInputs(Scenario scenario) => WithClients(scenario with
     {
@@ -64,7 +71,10 @@ internal static partial class SpecialWorlds
         Clients = Crowd(4, "pipeline", TimeSpan.FromMilliseconds(100)),
     }, LatePinger.Name, 12);
 
-    /// <summary>Lets connections wait several batches for a turn. A session whose ping waits for its turn must not expire.</summary>
+    /// <summary>
+    /// Limits the frames per batch, so that each connection waits several batches before it is served. A session must not expire while its
+    /// ping waits to be served.
+    /// </summary>
     /// <remarks>The load comes and goes, because a steady delay of all pings would endanger no session.</remarks>
     public static Scenario WithWaitingTurns(Scenario scenario)
     {
@@ -91,7 +101,9 @@ internal static partial class SpecialWorlds
             Parse("at 3.1s pause clients for 1.6s")],
     }, Writer.Name, 6);
 
-    /// <summary>Expires TTL children while leaders fail. A slow disk lets writes race with the deletion of the parent containers.</summary>
+    /// <summary>
+    /// Expires TTL znodes while leaders fail. A slow disk lets client writes race with the deletion of the container znodes that held them.
+    /// </summary>
     public static Scenario WithTtlNodes(Scenario scenario) => WithClients(scenario with
     {
         Settings = new() { ContainerCheckInterval = TimeSpan.FromMilliseconds(50), SnapshotEveryEntries = 20 },
@@ -100,7 +112,8 @@ internal static partial class SpecialWorlds
     }, TtlNodeOwner.Name, 2);
 
     /// <summary>
-    /// Has silent sessions send syncs, while the leader's log is often too full for the entry that marks them active again.
+    /// Has clients send a sync after the leader has marked their sessions as silent. The leader's log is often too full to append the entry
+    /// that marks a session as active again.
     /// </summary>
     public static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
     {
@@ -114,7 +127,9 @@ internal static partial class SpecialWorlds
         Faults = [Parse("at 2s enable others for 3s upkeepFull")],
     };
 
-    /// <summary>Moves leadership each time before a dead session can time out. The session must expire all the same (S-73).</summary>
+    /// <summary>
+    /// Transfers leadership repeatedly, each time before a dead client's session can time out. The session must still expire (S-73).
+    /// </summary>
     public static Scenario WithTransfersBeforeExpiry(Scenario scenario) => WithClients(scenario with
     {
         Storm = TimeSpan.FromSeconds(40),
@@ -122,7 +137,7 @@ internal static partial class SpecialWorlds
         Faults = [.. Enumerable.Range(0, 12).Select(static turn => Parse($"at {3400 + turn * 3400}ms transfer leader"))],
     }, Intruder.Name, 1);
 
-    /// <summary>Moves leadership often, while many clients are at the edge of their timeouts.</summary>
+    /// <summary>Changes the leader often, while many clients ping only just before their sessions would time out.</summary>
     public static Scenario WithLateClientsAndTransfers(Scenario scenario)
     {
         var chance = scenario.Choice("swarm late clients");

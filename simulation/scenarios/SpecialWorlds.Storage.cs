@@ -4,10 +4,13 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds for corrupt disks, their repair, and restarts.
+// Scenario generators that test disk corruption, repair and restarts.
 internal static partial class SpecialWorlds
 {
-    /// <summary>Resets a disk to an older copy. The other members know what it had acknowledged, so its server must stop.</summary>
+    /// <summary>
+    /// Rolls a member's disk back to an older copy. The other members know that the member had acknowledged more than the copy holds, so it
+    /// must stop with a failure.
+    /// </summary>
     public static Scenario WithRevertedDisk(Scenario scenario) => scenario with
     {
         Faults = [Parse($"at 3s revert {scenario.Ids.Except(scenario.Core).First()} for 2s")],
@@ -15,8 +18,8 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>
-    /// Reverts a disk to a copy from before its last start, after the other members have restarted and can no longer detect that. They have
-    /// all writes. Rolling restarts move clients to the member both before and after the revert.
+    /// Rolls member 3's disk back to a copy from before its last restart. The other members have restarted too, so they cannot detect the
+    /// rollback, but they still have all writes. Rolling restarts move clients to member 3 both before and after the rollback.
     /// </summary>
     public static Scenario WithAcceptedCopy(Scenario scenario) => WithClients(scenario with
     {
@@ -34,8 +37,8 @@ internal static partial class SpecialWorlds
     }, Writer.Name, 3);
 
     /// <summary>
-    /// Leaves a corrupt voter, a voter that is behind, and an observer. No voter can be elected until the observer has repaired the corrupt
-    /// voter.
+    /// Leaves only three servers running: a voter with a corrupt journal, a lagging voter, and an observer. No leader can be elected until
+    /// the observer has repaired the corrupt voter.
     /// </summary>
     public static Scenario WithRepairByObserver(Scenario scenario) => scenario with
     {
@@ -51,14 +54,19 @@ internal static partial class SpecialWorlds
         ],
     };
 
-    /// <summary>Lets the observer delete its journal, so that it has the lost entries only in its snapshot.</summary>
+    /// <summary>
+    /// Extends the repair-by-observer scenario: the observer compacts its journal, so it must repair the corrupt voter from a snapshot.
+    /// </summary>
     public static Scenario WithRepairBySnapshot(Scenario scenario) => scenario with
     {
         Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 12 << 10 },
         Faults = [Parse("at 2.5s enable 4 for 5s evictEntries"), .. scenario.Faults, Parse("at 6.6s snapshot 4")],
     };
 
-    /// <summary>Corrupts a member that is cut off, and again before it is repaired. The same leader must send it entries twice.</summary>
+    /// <summary>
+    /// Corrupts the journal of a partitioned member, and corrupts it again before the repair finishes. The same leader must therefore
+    /// resend entries that it has already sent.
+    /// </summary>
     public static Scenario WithRepeatedCorruption(Scenario scenario) => scenario with
     {
         Core = [],
@@ -68,7 +76,7 @@ internal static partial class SpecialWorlds
             Parse("at 4s cut 1 | others for 2s"), Parse("at 4s enable others for 3s splitAppend"),
             .. Enumerable.Range(1, 3).SelectMany(static turn =>
                 (Fault[])[Parse($"at {4000 + 400 * turn}ms rot 1 journal"), Parse($"at {4001 + 400 * turn}ms kill 1 for 1ms")]),
-            // Once the repair has begun, only the superblock remembers where the log ended.
+            // Interrupt the repair after its first journal write. By then, only the superblock records where the original log ended.
             Parse("at 6s kill 1 for 700ms after journal"), Parse("at 6.6s rot 1 journal"),
         ],
     };
@@ -88,8 +96,8 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>
-    /// Leaves a single voter, and corrupts its only snapshot, which is older or newer than the change. It must refuse to start until the
-    /// operator restores a copy of its disk.
+    /// Shrinks the cluster to one voter and corrupts that voter's only snapshot, taken either before or after the reconfig. No peer can
+    /// repair the voter, so it must refuse to start until the operator restores a copy of its disk.
     /// </summary>
     public static Scenario WithCorruptionAfterShrinking(Scenario scenario)
     {
@@ -100,8 +108,8 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>
-    /// Lets a single voter grow to an ensemble, and corrupts its snapshot or its journal. The others must repair it, also after a second
-    /// start.
+    /// Grows a cluster from one voter to three, then corrupts the original voter's snapshot or journal. The new members must repair it,
+    /// even if it restarts a second time first.
     /// </summary>
     public static Scenario WithCorruptionAfterGrowing(Scenario scenario)
     {
@@ -125,7 +133,9 @@ internal static partial class SpecialWorlds
         Expectations = [new(ScenarioValueText.Name(RunEvent.SnapshotsWritten), 1)],
     };
 
-    /// <summary>Removes all voters but the first, which keeps a single snapshot, and adds further faults.</summary>
+    /// <summary>
+    /// Returns a scenario that shrinks the cluster to voter 1, retains only one snapshot, and also injects the given faults.
+    /// </summary>
     private static Scenario WithSingleVoter(Scenario scenario, params string[] faults) => WithOperator(scenario) with
     {
         Members = 3,
@@ -145,7 +155,10 @@ internal static partial class SpecialWorlds
         Faults = [Parse("at 4s cut leader | others for 2s"), Parse("at 5.9s rot former journal"), Parse("at 5.91s kill former for 10ms")],
     }, Writer.Name, 4);
 
-    /// <summary>Restarts a member while it replaces its journal by a snapshot, or before it has begun the next journal.</summary>
+    /// <summary>
+    /// Crashes a member while it installs a snapshot from the leader: either while the snapshot replaces its journal, or before it has
+    /// started a new journal.
+    /// </summary>
     public static Scenario WithRestartAtInstall(Scenario scenario)
     {
         var moment = scenario.Choice("swarm install moment").Below(3) == 0 ? "snapshotReceived" : "snapshotInstalled";
@@ -158,7 +171,10 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Corrupts the snapshot that a leader must send, or that of a follower which then crashes during its repair.</summary>
+    /// <summary>
+    /// Corrupts either the snapshot that the leader must send to a lagging follower, or a follower's own snapshot. In the second case the
+    /// follower also crashes during its repair.
+    /// </summary>
     public static Scenario WithCorruptionAtCatchUp(Scenario scenario)
     {
         string[] faults = scenario.Choice("swarm damaged snapshot").Below(2) == 0
@@ -169,7 +185,10 @@ internal static partial class SpecialWorlds
         return scenario with { Members = 3, Core = [new(1), new(2)], Faults = [.. faults.Select(Parse)] };
     }
 
-    /// <summary>Stops members before they flush a header or a batch. A kill leaves those writes in the page cache.</summary>
+    /// <summary>
+    /// Kills or crashes members just before they flush a segment header or a batch of entries. After a kill, unlike a crash, the unflushed
+    /// writes survive in the page cache.
+    /// </summary>
     public static Scenario WithStopsBetweenSegments(Scenario scenario) => scenario with
     {
         Settings = new() { SegmentBytes = 4096 },

@@ -3,14 +3,20 @@ using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
-// The worlds that test watch events across broken connections and snapshot installs.
+// Scenario generators that test watch events across broken connections and snapshot installs.
 internal static partial class SpecialWorlds
 {
-    /// <summary>Breaks connections after half of all watch events. A client then often has only some of the events of a write.</summary>
+    /// <summary>
+    /// Breaks the connection after each watch event with a probability of 50 %. A client then often receives only some of the events that
+    /// one write triggered.
+    /// </summary>
     public static Scenario WithBreaksBetweenEvents(Scenario scenario) =>
         WithClients(WithClients(scenario with { Network = new() { EventBreaks = 500_000 } }, "watchers", 4), "sleepers", 2);
 
-    /// <summary>Cuts off each member for long enough to need a snapshot, and too briefly to lose its idle clients.</summary>
+    /// <summary>
+    /// Partitions each member in turn, for long enough that it must catch up by snapshot, but briefly enough that its idle, watching
+    /// clients stay connected.
+    /// </summary>
     public static Scenario WithSnapshotsUnderListeners(Scenario scenario) => scenario with
     {
         Storm = TimeSpan.FromSeconds(6),
@@ -24,7 +30,9 @@ internal static partial class SpecialWorlds
         Faults = [.. Enumerable.Range(1, 3).Select(static id => Parse($"at {1500 + id * 1500}ms cut {id} | others for 1s"))],
     };
 
-    /// <summary>Cuts off members so briefly that they still have delayed events when their snapshot arrives.</summary>
+    /// <summary>
+    /// Partitions members very briefly, so that they install a snapshot while they still hold back rate-limited watch events.
+    /// </summary>
     public static Scenario WithSnapshotsUnderDelayedEvents(Scenario scenario) => scenario with
     {
         Network = new() { Datagrams = true },

@@ -2,15 +2,18 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The worlds of the swarm that have a single purpose. Many random faults would destroy the state that they need.</summary>
+/// <summary>
+/// Generates scenarios that each target one specific situation. They use few random faults, because many would keep that situation from
+/// arising.
+/// </summary>
 internal static partial class SpecialWorlds
 {
     private static List<ClientPlan> Crowd(int count, string workload, TimeSpan thinkTime) =>
         [.. Enumerable.Range(1, count).Select(number => Endless(number, workload, thinkTime, TimeSpan.FromSeconds(8)))];
 
     /// <summary>
-    /// Adds a few ordinary faults to a quarter of the scenarios. The world's own expectations may then no longer hold, so only the general
-    /// properties are checked.
+    /// Adds a few random faults to one scenario in four. These faults can invalidate the scenario's expectations and service guarantees, so
+    /// both are removed and only the general invariants are checked.
     /// </summary>
     public static Scenario WithOrdinaryFaults(Scenario scenario)
     {
@@ -26,7 +29,7 @@ internal static partial class SpecialWorlds
         };
     }
 
-    /// <summary>Returns a healthy world with a steady writer, whose journals keep all entries.</summary>
+    /// <summary>Returns a fault-free scenario with one steady writer, in which the journals are never compacted.</summary>
     public static Scenario Quiet(Scenario scenario) => new()
     {
         Seed = scenario.Seed,

@@ -5,20 +5,30 @@ namespace Quorate.Simulation;
 /// kind also occurs without others that might hide its effect.
 /// </summary>
 /// <remarks>
-/// Each choice uses its own named random stream, so adding a choice does not change the others. No choice may use the seed modulo a number:
-/// such choices can exclude each other, and a campaign shard sees only some residues.
+/// Each random choice uses its own named stream, so adding a choice does not change the others. Never base a choice on <c>seed % n</c>: two
+/// such choices can be correlated so that some combinations never occur, and a campaign shard that runs every k-th seed would see only some
+/// of the outcomes.
 /// </remarks>
 internal static class Swarm
 {
-    /// <summary>Expands a seed to a scenario of the world that it draws. To pin a seed, use <see cref="WorldKind.Expand"/>.</summary>
+    /// <summary>
+    /// Generates the scenario for the given seed, which also selects the world (the scenario family). To force a particular world, use
+    /// <see cref="WorldKind.Expand"/>.
+    /// </summary>
     /// <param name="seed">The seed. Any number is valid.</param>
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
     public static Scenario Expand(ulong seed, int? members = null) => WorldKinds.Of(seed, members).Expand(seed, members);
 
-    /// <summary>Returns whether a campaign runs a seed twice, to check that both runs have the same digest. One seed in 16 does.</summary>
+    /// <summary>
+    /// Returns whether a campaign runs the given seed twice and compares the digests, to check determinism. This is true for one seed in
+    /// 16.
+    /// </summary>
     public static bool RunsTwice(ulong seed) => new RandomStream(seed, "second run").Below(16) == 0;
 
-    /// <summary>Returns an ordinary scenario: either a dense storm, or a storm with a fault budget, a lull and more data.</summary>
+    /// <summary>
+    /// Generates a general-purpose scenario. It has either an unlimited number of faults, or a limited number combined with a fault-free
+    /// lull and extra writers.
+    /// </summary>
     public static Scenario DrawOrdinaryWorld(Scenario plain)
     {
         var budget = FaultBudget.Draw(plain);
@@ -26,7 +36,10 @@ internal static class Swarm
         return budget is null ? scenario : SwarmData.Vary(budget.WithLull(scenario));
     }
 
-    /// <summary>Adds the ordinary faults and their variations to a scenario without faults. Without a budget the storm is dense.</summary>
+    /// <summary>
+    /// Adds random faults to a fault-free scenario, and varies its clients, settings and deployment. If <paramref name="budget"/> is null,
+    /// the number of faults is not limited.
+    /// </summary>
     public static Scenario DrawOrdinary(Scenario scenario, FaultBudget? budget = null)
     {
         var regular = SwarmClients.Vary(WithFaults(scenario, budget));
@@ -63,7 +76,10 @@ internal static class Swarm
         };
     }
 
-    /// <summary>Returns the size of a seed's cluster. A given number of members replaces the seed's number of voters.</summary>
+    /// <summary>
+    /// Draws the numbers of voters and observers for the given seed. If <paramref name="members"/> is not null, it overrides the number of
+    /// voters.
+    /// </summary>
     public static (int Voters, int Observers) DrawSize(ulong seed, int? members)
     {
         var size = new RandomStream(seed, "swarm size");
@@ -88,8 +104,8 @@ internal static class Swarm
     }
 
     /// <summary>
-    /// Adds membership changes during the storm. Any server may be needed for a majority at the end. So all belong to the core, and no
-    /// disk is corrupt, except for those that the operator empties.
+    /// Adds spare servers and an operator client that changes the membership. Any server may end up being needed for a majority, so all
+    /// servers are put in the core, the set that is healed after the faults. No disk is corrupted, although the operator may wipe one.
     /// </summary>
     public static Scenario WithOperator(Scenario scenario) => scenario with
     {
@@ -101,7 +117,9 @@ internal static class Swarm
         Others = OthersState.Well,
     };
 
-    /// <summary>Keeps about half of the servers down in the calm, in two of three seeds.</summary>
+    /// <summary>
+    /// In two seeds out of three, picks about half of the servers to stay down during the calm phase, after the faults end.
+    /// </summary>
     private static Scenario WithAbsentServers(Scenario scenario)
     {
         var chance = scenario.Choice("swarm absent servers");
@@ -142,8 +160,8 @@ internal static class Swarm
     }
 
     /// <summary>
-    /// Gives some clients unusual behaviour: long connections that only listen, a new session timeout at each reconnect, or more requests
-    /// than the client reads replies for.
+    /// Randomly adds clients with unusual behavior, such as only waiting for watch events, requesting a different session timeout at each
+    /// reconnect, or sending requests faster than they read the replies.
     /// </summary>
     private static Scenario WithUnusualClients(Scenario scenario)
     {
@@ -165,7 +183,7 @@ internal static class Swarm
             clients.Add(Endless(clients.Count + 1, workload, TimeSpan.FromMilliseconds(think), TimeSpan.FromSeconds(session)));
     }
 
-    /// <summary>Returns a client that works until the storm ends.</summary>
+    /// <summary>Returns a client with so many operations that it stays busy for the whole fault phase.</summary>
     public static ClientPlan Endless(int number, string workload, TimeSpan thinkTime, TimeSpan sessionTimeout) =>
         new() { Number = number, Workload = workload, Operations = 1_000_000, ThinkTime = thinkTime, SessionTimeout = sessionTimeout };
 

@@ -3,12 +3,12 @@ using static Quorate.Simulation.Swarm;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The part of the swarm that varies client requests, and the settings and limits that affect the replies. It replaces workloads instead of
-/// adding clients, so fault targets stay valid and a seed takes no longer to run.
+/// Randomizes a scenario's client workloads, and the settings and limits that affect the replies. It replaces workloads instead of adding
+/// clients, so fault targets stay valid and a seed takes no longer to run.
 /// </summary>
 internal static class SwarmClients
 {
-    /// <summary>Varies two in five scenarios.</summary>
+    /// <summary>Changes the workloads and settings of two scenarios in five, and returns the others unchanged.</summary>
     public static Scenario Vary(Scenario scenario)
     {
         var chance = scenario.Choice("swarm requests");
@@ -43,12 +43,15 @@ internal static class SwarmClients
         Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "extremes" ? plan with { Workload = "bulk" } : plan)],
     };
 
-    /// <summary>Makes contenders' requests fail, both at the server and at the client's limit on outstanding requests.</summary>
+    /// <summary>
+    /// Makes the requests of lock clients fail in two ways: an obstructor client causes the server to reject them, and a low client-side
+    /// limit on outstanding requests rejects them locally.
+    /// </summary>
     private static Scenario WithObstructedQueues(Scenario scenario)
     {
         var chance = scenario.Choice("swarm obstructions");
-        // Rejected contenders retry immediately. They would exhaust a small zxid counter, and so end each term before the obstructor's
-        // session could expire.
+        // Lift the limit on zxids per term. Lock clients retry a rejected request immediately, so they would exhaust a small zxid counter
+        // and force each new election before the obstructor's session could expire.
         var limits = scenario.Limits with { ZxidCounter = uint.MaxValue };
         return scenario with { Limits = limits, Clients = [.. scenario.Clients.Select(Obstructed)] };
 
@@ -58,7 +61,7 @@ internal static class SwarmClients
             : plan with { MaxOutstandingRequests = Pick(ref chance, 1, 1, 2, plan.MaxOutstandingRequests) };
     }
 
-    /// <summary>Draws the settings and limits under which all clients can do their work.</summary>
+    /// <summary>Randomizes those feature settings and limits that do not keep any of the scenario's clients from making progress.</summary>
     private static Scenario WithFeatures(Scenario scenario)
     {
         var chance = scenario.Choice("swarm features");
@@ -90,8 +93,9 @@ internal static class SwarmClients
             },
         };
 
-        // Use a small state limit only on a single server, where the member list is empty, because the model does not know that list's
-        // size. All clients must also tolerate rejections: locks and registrations cannot finish if the reserve is smaller than a znode.
+        // Use a small limit on the state size only with a single server. In a cluster the state includes the member list, whose size the
+        // checker's model does not know. All clients must also tolerate rejected writes, which lock and registration clients do not: they
+        // never finish if there is no space for their znode.
         long IfTreeMayFill(long stateBytes) =>
             scenario.Servers == 1 && scenario.Clients.All(ToleratesRefusals) ? stateBytes : limits.StateBytes;
     }
@@ -122,7 +126,8 @@ internal static class SwarmClients
             Limits = limits with
             {
                 Znodes = Sometimes(16 + chance.Below(16), limits.Znodes),
-                // Limit the data size only on a single server, where the member list is empty. The model does not know the list's size.
+                // Limit the total data size only with a single server. In a cluster the data includes the member list, whose size the
+                // checker's model does not know.
                 DataBytes = scenario.Servers == 1 ? 300 + chance.Below(3000) : limits.DataBytes,
                 EphemeralsPerSession = Sometimes(1 + chance.Below(3), limits.EphemeralsPerSession),
                 MultiOperations = Sometimes(3, limits.MultiOperations),

@@ -3,11 +3,11 @@ using static Quorate.Simulation.Swarm;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The part of the swarm that adds writers to build up data, because random requests conflict so often that most writes fail.
+/// Adds writers that build up data in a scenario. The random workloads do not: their requests conflict so often that most writes fail.
 /// </summary>
 internal static class SwarmData
 {
-    /// <summary>The number of requests that the steady writer sends in a storm without faults.</summary>
+    /// <summary>The number of requests that the steady writer sends during the storm phase if no fault delays it.</summary>
     private const int SteadyRequests = 160;
 
     /// <summary>The size of a large tree. Deleting most of it frees enough memory to trigger compaction.</summary>
@@ -43,7 +43,8 @@ internal static class SwarmData
             NameCount = Math.Min(LargeTreeZnodes, LargeTreeBytes / bytes),
             WriteBytes = bytes,
         };
-        // Tiny buffers, constant snapshots or slow hardware would keep the tree from growing within the storm.
+        // Reset the limits, snapshot interval, network and CPU speed. Tiny buffers, constant snapshots or slow hardware would keep the tree
+        // from reaching its size before the storm phase ends.
         var limits = Scenario.SmallLimits with { ZxidCounter = scenario.Limits.ZxidCounter, HoldsOneState = scenario.Limits.HoldsOneState };
         return scenario with
         {

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation;
 
-// The faults of connections between applications.
+// Generates faults for simulated applications, including faults on the connections between them.
 internal sealed partial class SwarmFaults
 {
-    /// <summary>Draws the usual faults, and those of the connections that clients have with each other.</summary>
+    /// <summary>Generates the usual faults, plus application restarts and faults on client-to-client connections.</summary>
     public IReadOnlyList<Fault> DrawForApplications()
     {
         DrawKind(Faults.Partitions, "application reset", (at, ref chance) => Add(At(at, FaultKind.Reset, AnyClient(ref chance))));
@@ -21,7 +21,7 @@ internal sealed partial class SwarmFaults
         return Draw();
     }
 
-    /// <summary>Returns a fault between a client and one or all of the others.</summary>
+    /// <summary>Returns a fault on the links from a random client to either one other client or all other clients.</summary>
     private Fault BetweenClients(FaultKind kind, TimeSpan at, ref RandomStream chance)
     {
         var fault = OnClient(kind, at, ref chance);

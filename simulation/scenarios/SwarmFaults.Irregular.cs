@@ -1,6 +1,8 @@
 namespace Quorate.Simulation;
 
-/// <summary>The faults that aim at the kernel's rare states. The chaos kit does not draw them.</summary>
+/// <summary>
+/// Generates "irregular" faults, which drive the kernel into rare states. They are not used when the chaos kit tests application code.
+/// </summary>
 internal sealed partial class SwarmFaults
 {
     private List<FaultTarget> AllMembers => [.. scenario.Ids.Select(FaultTarget.Member)];
@@ -14,7 +16,8 @@ internal sealed partial class SwarmFaults
                 DrawSeries($"{point}", oneIn: 4, (at, ref chance) => Add(Enable(at, ref chance) with { Branch = point }));
             else
                 DrawSeries($"{point}", oneIn: 5, (at, ref chance) => Add(Disturb(at, ref chance) with { Trigger = point }));
-        // Few storms write more entries than the memory holds. Without this, followers would rarely need the journal or a snapshot.
+        // Force entries out of the in-memory log. Few runs write enough to overflow it, so lagging followers would otherwise rarely be
+        // served from the journal or a snapshot.
         if (scenario.Choice("swarm evictions").Below(3) == 0)
             Add(For(scenario.Storm, scenario.WarmUp, FaultKind.Enable, FaultTarget.Others) with { Branch = Failpoint.EvictEntries });
         DrawSeries("crash at flush", oneIn: 4, CrashAtFlush);
@@ -41,7 +44,9 @@ internal sealed partial class SwarmFaults
         return InOrder();
     }
 
-    /// <summary>Draws the fault patterns that need a cluster that is making progress, which is rare in a dense storm.</summary>
+    /// <summary>
+    /// Adds the fault patterns that have an effect only while the cluster is making progress, which is rare without a fault budget.
+    /// </summary>
     private void DrawAmongWorkingMembers()
     {
         DrawSeries("brief disk errors", oneIn: 4, FailDiskBriefly);
@@ -49,7 +54,7 @@ internal sealed partial class SwarmFaults
             DrawSeries("slow return", oneIn: 6, ReturnSlowly);
     }
 
-    /// <summary>Draws a pattern a few times or many times, in some of the seeds.</summary>
+    /// <summary>In one seed out of <paramref name="oneIn"/>, adds the given fault pattern 1, 3 or 8 times, at random times.</summary>
     private void DrawSeries(string name, int oneIn, Pattern pattern)
     {
         var chance = scenario.Choice("swarm fault " + name);
@@ -62,7 +67,9 @@ internal sealed partial class SwarmFaults
     private Fault Enable(TimeSpan at, ref RandomStream chance) =>
         For(Lasting(ref chance), at, FaultKind.Enable, chance.Below(3) > 0 ? AllMembers : [AnyMemberOrLeader(ref chance)]);
 
-    /// <summary>Returns a fault for the first member that passes a failpoint.</summary>
+    /// <summary>
+    /// Returns a random fault for the caller to attach to a failpoint. It hits the first member that reaches that failpoint.
+    /// </summary>
     private Fault Disturb(TimeSpan at, ref RandomStream chance)
     {
         var fault = For(Lasting(ref chance), at, FaultKind.Pause, AllMembers);
@@ -81,8 +88,8 @@ internal sealed partial class SwarmFaults
     }
 
     /// <summary>
-    /// Requests a snapshot at any moment, and another during the next install. Otherwise snapshots become due only as entries are applied,
-    /// which never happens during an install.
+    /// Requests a snapshot at a random failpoint, and another while a member installs a snapshot from the leader. The second case never
+    /// arises by itself: snapshots become due when entries are applied, and none are applied during an install.
     /// </summary>
     private void RequestSnapshots(TimeSpan at, ref RandomStream chance)
     {
@@ -99,8 +106,8 @@ internal sealed partial class SwarmFaults
     });
 
     /// <summary>
-    /// Lets a disk fail just when its member has something to store. Longer errors nearly always hit the journal first, and stop the
-    /// member before it writes another file.
+    /// Injects disk errors for a few milliseconds, just when a member is about to write a file such as a snapshot. A longer period of
+    /// errors would nearly always hit the journal first, and stop the member before it writes any other file.
     /// </summary>
     private void FailDiskBriefly(TimeSpan at, ref RandomStream chance)
     {
@@ -122,7 +129,9 @@ internal sealed partial class SwarmFaults
         SlowLinks(at + away, member, ref chance);
     }
 
-    /// <summary>Lets reads fail while a member starts, or while it reads for a member that is behind.</summary>
+    /// <summary>
+    /// Makes a member's disk reads fail, either during its recovery at startup or while it reads data for a lagging follower.
+    /// </summary>
     private void FailReads(TimeSpan at, ref RandomStream chance)
     {
         var (member, rate) = (AnyMemberOrLeader(ref chance), Swarm.Pick(ref chance, 50_000, 200_000, 1_000_000));
@@ -131,7 +140,7 @@ internal sealed partial class SwarmFaults
             Add(For(TimeSpan.FromMilliseconds(1), at + TimeSpan.FromMilliseconds(1), FaultKind.Kill, member));
     }
 
-    /// <summary>Pauses a member for three quarters of the time. Each pause is too short for an election.</summary>
+    /// <summary>Pauses a member repeatedly, for 75 % of the time in total. Each pause is too short to trigger an election.</summary>
     private void Limp(TimeSpan at, ref RandomStream chance)
     {
         var member = AnyMemberOrLeader(ref chance);
@@ -181,8 +190,8 @@ internal sealed partial class SwarmFaults
     }
 
     /// <summary>
-    /// Cuts a leader off while its clients continue to write, and its successor when the first returns. Their logs diverge. The
-    /// first leader may be asked to stop with entries that it cannot commit.
+    /// Partitions the leader while its clients keep writing, then partitions its successor when the first leader returns, so that their
+    /// logs diverge. In one case out of four, the first leader is instead restarted gracefully while it has entries that it cannot commit.
     /// </summary>
     private void LoseTwoLeaders(TimeSpan at, ref RandomStream chance)
     {
@@ -196,7 +205,10 @@ internal sealed partial class SwarmFaults
             CutOff(at + away, 4 * timeout, FaultTarget.Leader);
     }
 
-    /// <summary>Corrupts any member, as far as <see cref="FaultAtlas"/> allows it, and makes it read its disk.</summary>
+    /// <summary>
+    /// Corrupts the journal or snapshot of a random member, if <see cref="FaultAtlas"/> allows it, then restarts the member so that it
+    /// reads the corrupt file.
+    /// </summary>
     private void RotAndRestart(TimeSpan at, ref RandomStream chance)
     {
         var member = AnyMemberOrLeader(ref chance);
@@ -206,7 +218,10 @@ internal sealed partial class SwarmFaults
         Add(For(Lasting(ref chance), at + (isAtEnd ? TimeSpan.FromMilliseconds(1) : Lasting(ref chance)), FaultKind.Kill, member));
     }
 
-    /// <summary>Corrupts both slots of a tail mark and the journal, so that the member cannot tell how much it has lost.</summary>
+    /// <summary>
+    /// Corrupts a member's journal and both copies of its tail mark (the record of how far the journal was flushed), so that the member
+    /// cannot tell how many entries it has lost.
+    /// </summary>
     private void LoseTailMark(ref RandomStream chance)
     {
         var (member, at) = (AnyOutsideCore(ref chance), ToMilliseconds(scenario.WarmUp + scenario.Storm * chance.Below(50) / 100));
@@ -217,7 +232,9 @@ internal sealed partial class SwarmFaults
         Add(At(at + 2 * step, FaultKind.Rot, member));
     }
 
-    /// <summary>Cuts the holder of a lock off together with a member, which still answers its reads.</summary>
+    /// <summary>
+    /// Partitions a lock holder together with one member from the rest of the cluster, so that the holder's reads still succeed.
+    /// </summary>
     private void IsolateWithHolder(TimeSpan at, ref RandomStream chance) =>
         CutOff(at, TimeSpan.FromMilliseconds(2000 + chance.Below(4000)), FaultTarget.Holder, AnyMember(ref chance));
 }

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>The patterns of faults, single or combined.</summary>
+/// <summary>Defines the fault patterns. Each pattern adds one fault, or a timed combination of faults, to the scenario.</summary>
 internal sealed partial class SwarmFaults
 {
     private void Add(Fault fault) => _faults.Add(fault);
@@ -21,7 +21,7 @@ internal sealed partial class SwarmFaults
 
     private void Crash(TimeSpan at, ref RandomStream chance)
     {
-        // A power cut affects one computer or all. After a power cut of all, one of them may need longer to restart.
+        // A power failure hits either one machine or all of them. If it hits all, one machine may stay down longer than the rest.
         var targets = chance.Below(6) == 0 ? AllMembers : [AnyMemberOrLeader(ref chance)];
         var lasts = Lasting(ref chance);
         Add(For(lasts, at, FaultKind.Crash, targets) with { Mode = Swarm.Pick(ref chance, Enum.GetValues<CrashMode>()) });
@@ -102,7 +102,7 @@ internal sealed partial class SwarmFaults
             : fault with { Kind = FaultKind.Retransmit, Amount = Swarm.Pick(ref chance, 100_000, 300_000) });
     }
 
-    /// <summary>Clogs links one after the other and frees them in another order.</summary>
+    /// <summary>Stalls several links one after another, then releases them in a random order (FoundationDB's "swizzle-clogging").</summary>
     private void Swizzle(TimeSpan at, ref RandomStream chance)
     {
         for (var links = 2 + chance.Below(scenario.Servers * 2); links > 0; links--)
@@ -141,8 +141,8 @@ internal sealed partial class SwarmFaults
     }
 
     /// <summary>
-    /// Cuts a member off so that it misses entries. When it returns, one of the members that have the entries has lost its disk, and the
-    /// others are down (simulation/docs/incidents.md#s-29-empty-disk-with-a-vote, #s-30-one-corrupt-block).
+    /// Partitions a member so that it misses entries. When it returns, one member that had those entries has a wiped or corrupt disk, and
+    /// all other members are down (simulation/docs/incidents.md#s-29-empty-disk-with-a-vote, #s-30-one-corrupt-block).
     /// </summary>
     private void Amnesia(TimeSpan at, ref RandomStream chance)
     {
@@ -181,7 +181,10 @@ internal sealed partial class SwarmFaults
 
     private FaultTarget AnyClient(ref RandomStream chance) => FaultTarget.Client(1 + chance.Below(scenario.Clients.Count));
 
-    /// <summary>The kinds of frames that members send without an autopilot and with working disks, other than link probes.</summary>
+    /// <summary>
+    /// The kinds of peer frames that are sent in normal operation. Excludes link probes, and the frames that only the autopilot or a disk
+    /// problem causes.
+    /// </summary>
     private static IEnumerable<PeerKind> CommonFrames => Enum.GetValues<PeerKind>().Except(
         [PeerKind.SurveyQuery, PeerKind.SurveyResponse, PeerKind.DiskQuery, PeerKind.DiskResponse, PeerKind.LinkProbe]);
 

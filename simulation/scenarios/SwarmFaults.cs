@@ -1,16 +1,19 @@
 namespace Quorate.Simulation;
 
-/// <summary>Draws the faults of a swarm scenario, kind by kind. Some kinds are absent. Each has its own rate and random stream.</summary>
+/// <summary>
+/// Generates the random faults of a scenario. Each seed enables only some kinds of faults, and each kind has its own rate and random
+/// stream.
+/// </summary>
 /// <param name="scenario">The scenario without faults.</param>
-/// <param name="rates">The possible classes, intervals and durations, or null for those of the swarm.</param>
-/// <param name="budget">The limit on the faults, or null for a dense storm.</param>
+/// <param name="rates">The fault classes, intervals and durations to choose from, or null for the swarm's defaults.</param>
+/// <param name="budget">The limit on the number of faults, or null for no limit.</param>
 internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates = null, FaultBudget? budget = null)
 {
     private static readonly Failpoint[] Moments = [.. Enum.GetValues<Failpoint>().Where(static point => point >= Failpoints.FirstMoment)];
 
     private readonly FaultRates _rates = rates ?? FaultRates.ForSwarm;
     private readonly List<Fault> _faults = [];
-    private readonly List<List<Fault>> _commonPatterns = [];   // those that count toward the budget
+    private readonly List<List<Fault>> _commonPatterns = [];   // the fault patterns that count toward the fault budget
 
     /// <summary>Adds a pattern of faults that begins at the given time.</summary>
     private delegate void Pattern(TimeSpan at, ref RandomStream chance);
@@ -54,8 +57,9 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     }
 
     /// <summary>
-    /// Draws leaders that are replaced without noticing at once, and followers that receive messages of their leader late. This reveals
-    /// replies that were sent without a confirmation by a majority, or because of an old confirmation (S-35, S-36).
+    /// Generates faults in which a leader is replaced but does not notice immediately, or a follower receives its leader's messages late.
+    /// These expose a server that replies to a client without a majority having confirmed the leader, or on the basis of an outdated
+    /// confirmation (S-35, S-36).
     /// </summary>
     public IReadOnlyList<Fault> DrawStaleLeaders()
     {
@@ -137,7 +141,9 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         });
     }
 
-    /// <summary>Draws faults of lock holders: pauses, cuts and delays of about a session timeout, slow clocks, and restarts.</summary>
+    /// <summary>
+    /// Generates faults aimed at lock holders: slow clocks, restarts, and pauses, partitions and delays on the scale of a session timeout.
+    /// </summary>
     private void DrawAmongHolders()
     {
         var contenders = scenario.Clients.Where(static client =>
@@ -147,14 +153,16 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             Add(For(About(session, ref chance), at, FaultKind.Pause, FaultTarget.Holder)));
         DrawKind(Faults.Pauses, "all pause", (at, ref chance) =>
         {
-            // A client that acquires the lock at this time notices only after its session has expired.
+            // Pause all lock clients for longer than the session timeout. A client that is granted the lock during the pause finds out only
+            // after its session has expired.
             var lasts = ToMilliseconds(session * (105 + chance.Below(60)) / 100);
             Add(For(lasts, at, FaultKind.Pause, contenders.ConvertAll(static client => FaultTarget.Client(client.Number))));
         });
         DrawKind(Faults.Partitions, "holder cut", (at, ref chance) => CutHolder(at, session, ref chance));
         DrawKind(Faults.Delays, "holder late", (at, ref chance) =>
         {
-            // Replies arrive late, but before the client gives up on the server. Its next requests do not arrive.
+            // Delay the replies to the lock holder, but not for so long that it disconnects, and then block its requests. The holder thus
+            // receives replies after the server has stopped hearing from it.
             var late = ToMilliseconds(session * (10 + chance.Below(25)) / 100);
             Add(For(late, at, FaultKind.Clog, FaultTarget.Others) with { Receivers = [FaultTarget.Holder] });
             var cutAt = ToMilliseconds(at + late * (50 + chance.Below(50)) / 100);
@@ -170,7 +178,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             });
         DrawKind(Faults.Crashes, "holder anew", (at, ref chance) =>
         {
-            // The client returns before its old session has expired, and is cut off when it expires.
+            // Restart a client while its old session is still alive, then partition it around the time that the old session expires.
             var one = FaultTarget.Client(contenders[chance.Below(contenders.Count)].Number);
             Add(For(TimeSpan.FromMilliseconds(1 + chance.Below(400)), at, FaultKind.Crash, one) with { Mode = CrashMode.Keep });
             CutOff(ToMilliseconds(at + session * (60 + chance.Below(35)) / 100), session, one);
@@ -195,7 +203,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             DrawKind(Faults.Delays, "held frames", (at, ref chance) => FilterFrames(FaultKind.Hold, at, ref chance));
             DrawKind(Faults.Partitions, "only beats", OnlyHeartbeats);
         }
-        if (budget is not null)   // a slow link matters only while the cluster works
+        if (budget is not null)   // Slow links matter only while the cluster makes progress, which is rare without a fault budget.
             DrawKind(Faults.Delays, "slow links", (at, ref chance) => SlowLinks(at, AnyMemberOrLeader(ref chance), ref chance));
         if (scenario.ChangesMembers)
             Reconfigure();
@@ -233,7 +241,10 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             });
     }
 
-    /// <summary>Draws a kind of fault in half of the seeds, at random intervals.</summary>
+    /// <summary>
+    /// In half of the seeds (a quarter if <paramref name="rare"/>), repeats the given fault pattern at random intervals throughout the
+    /// storm phase.
+    /// </summary>
     private void DrawKind(Faults kind, string name, Pattern pattern, bool rare = false)
     {
         var chance = scenario.Choice("swarm fault " + name);
@@ -251,7 +262,8 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     }
 
     /// <summary>
-    /// Returns a pattern's faults without adding them. A pattern that would straddle the lull is postponed until after it.
+    /// Returns the faults of the given pattern without adding them to the scenario. A pattern that the fault-free lull would split in two
+    /// is postponed until after the lull.
     /// </summary>
     private List<Fault> DrawPattern(Pattern pattern, TimeSpan at, ref RandomStream chance)
     {

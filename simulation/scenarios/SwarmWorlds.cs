@@ -2,10 +2,14 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The irregular worlds of the swarm: clients at the edge of their timeouts, members that differ, and failpoints.</summary>
+/// <summary>
+/// Adds unusual conditions to generated scenarios: clients that almost time out, members with different settings, and failpoints.
+/// </summary>
 internal static class SwarmWorlds
 {
-    /// <summary>Adds irregularities to a scenario that has its ordinary faults.</summary>
+    /// <summary>
+    /// Adds unusual clients, settings and failpoint faults to a scenario whose ordinary faults have already been generated.
+    /// </summary>
     public static Scenario Vary(Scenario scenario, FaultBudget? budget)
     {
         var chance = scenario.Choice("swarm worlds");
@@ -49,7 +53,10 @@ internal static class SwarmWorlds
         return scenario with { Faults = new SwarmFaults(scenario, budget: budget).DrawIrregular() };
     }
 
-    /// <summary>Gives the contenders of every fourth world with locks a witness each, and kills holders.</summary>
+    /// <summary>
+    /// In a quarter of the scenarios with locks, kills lock holders and gives lock clients a witness: a process that closes the client's
+    /// session once the client has exited.
+    /// </summary>
     public static Scenario WithWitnesses(Scenario scenario)
     {
         var chance = scenario.Choice("swarm witnesses");
@@ -71,7 +78,7 @@ internal static class SwarmWorlds
         };
     }
 
-    /// <summary>Gives every eighth world a client that sends four-letter words.</summary>
+    /// <summary>In one scenario out of eight, adds a monitoring client that sends four-letter words.</summary>
     public static Scenario WithMonitoring(Scenario scenario) =>
         scenario.Choice("swarm monitoring").Below(8) == 0 ? WithClients(scenario, MonitoringClient.Name, 1) : scenario;
 
@@ -97,7 +104,10 @@ internal static class SwarmWorlds
         };
     }
 
-    /// <summary>Slows down the busiest clients. They take most of a campaign's time, and hide timeouts behind their own traffic.</summary>
+    /// <summary>
+    /// Lengthens the clients' think times. Busy clients use most of the simulation time, and their constant traffic keeps timeouts from
+    /// ever firing.
+    /// </summary>
     public static Scenario WithModerateLoad(Scenario scenario) => scenario with
     {
         Clients = [.. scenario.Clients.Select(plan => plan.Workload == "sleepers" ? plan : plan with
@@ -106,7 +116,7 @@ internal static class SwarmWorlds
         })],
     };
 
-    /// <summary>Adds clients with short sessions.</summary>
+    /// <summary>Adds the given number of clients with the given workload and a 2-second session timeout.</summary>
     public static Scenario WithClients(Scenario scenario, string workload, int count) => scenario with
     {
         Clients =
@@ -119,13 +129,15 @@ internal static class SwarmWorlds
         ],
     };
 
-    /// <summary>Gives each member other settings and limits from its first restart on.</summary>
+    /// <summary>
+    /// Simulates a rolling configuration change: each member switches to different settings and limits when it first restarts.
+    /// </summary>
     private static Scenario WithRollingChange(Scenario scenario)
     {
         var chance = scenario.Choice("swarm rolling change");
         var (settings, limits) = (DrawSettings(chance.Next()), DrawLimits(chance.Next()));
         if (limits.FrameBytes != scenario.Limits.FrameBytes && scenario.Settings.SuperDigest is not null)
-            limits = scenario.Limits;   // clients with unusual requests rely on the size of a frame
+            limits = scenario.Limits;   // Keep the limits, because the special workloads of SwarmClients depend on the maximum frame size.
         // The checkers derive their deadlines from the initial settings, so the new timeouts must not be longer.
         var faster = settings.ElectionTimeout < scenario.Settings.ElectionTimeout ? settings : scenario.Settings;
         return scenario with

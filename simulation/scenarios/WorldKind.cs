@@ -8,13 +8,16 @@ namespace Quorate.Simulation;
 /// <param name="MembersMin">The fewest voters for which the world is drawn.</param>
 /// <param name="MembersMax">The most voters for which the world is drawn.</param>
 /// <param name="AddsFaults">
-/// Whether some seeds get ordinary faults on top. False if the world draws them itself, or if they would exceed the fault model.
+/// Whether some seeds also get ordinary random faults. False if the world already generates such faults, or if extra faults could cause
+/// more damage than the cluster is designed to survive.
 /// </param>
 internal sealed record WorldKind(
     string Name, int Weight, Func<Scenario, Scenario> Draw, string Purpose, int MembersMin = 1, int MembersMax = Scenario.MembersMax,
     bool AddsFaults = true)
 {
-    /// <summary>Returns whether the world is drawn for a number of voters. Null lets the seed decide, and is always allowed.</summary>
+    /// <summary>
+    /// Returns whether this world supports the given number of voters. Null, which lets the seed decide, is always supported.
+    /// </summary>
     public bool Allows(int? members) => members is null || (members >= MembersMin && members <= MembersMax);
 
     /// <summary>Expands a seed to a scenario of this world. The result does not depend on which other worlds exist.</summary>
@@ -29,7 +32,7 @@ internal sealed record WorldKind(
         if (!Allows(plain.Members))
             plain = Swarm.DrawPlain(seed, Math.Clamp(plain.Members, MembersMin, MembersMax));
         var scenario = AddsFaults ? SpecialWorlds.WithOrdinaryFaults(Draw(plain)) : Draw(plain);
-        // Set these last, because many worlds discard most of the plain scenario.
+        // Set these options last, because many worlds build a new scenario instead of modifying `plain`, and would lose them.
         return scenario with
         {
             HasAuditLog = plain.Choice("swarm audit log").Below(4) == 0,

@@ -2,7 +2,10 @@ using static Quorate.Simulation.SpecialWorlds;
 
 namespace Quorate.Simulation;
 
-/// <summary>The table of all worlds of the swarm. To add a world, add a row: pinned seeds name their world, so they stay valid.</summary>
+/// <summary>
+/// The table of all worlds (scenario families). To add a world, add a row. Doing so does not affect the seeds that tests have pinned,
+/// because each pinned seed names its world explicitly.
+/// </summary>
 internal static class WorldKinds
 {
     public static WorldKind Ordinary { get; } =
@@ -14,7 +17,7 @@ internal static class WorldKinds
     [
         Ordinary,
 
-        // Addresses
+        // Address changes
         new("moved-members", Weight: 12, MoveWorlds.DrawMovedMembers,
             "Members move to other addresses one at a time, and an operator corrects the member list.", AddsFaults: false),
         new("moved-cluster", Weight: 12, MoveWorlds.DrawMovedCluster,
@@ -145,14 +148,14 @@ internal static class WorldKinds
             "New znodes reuse the memory of deleted ones whose replies are cached.", AddsFaults: false),
     ];
 
-    /// <summary>Returns the world with a name, or null if there is none.</summary>
+    /// <summary>Returns the world with the given name, or null if there is none.</summary>
     public static WorldKind? Find(string name) => All.FirstOrDefault(world => world.Name == name);
 
-    /// <summary>Returns the world with a name.</summary>
+    /// <summary>Returns the world with the given name.</summary>
     /// <exception cref="ArgumentException">No world has that name.</exception>
     public static WorldKind Named(string name) => Find(name) ?? throw new ArgumentException($"There is no world '{name}'.", nameof(name));
 
-    /// <summary>Returns the world that a seed draws.</summary>
+    /// <summary>Returns the world that the given seed selects, by a weighted random choice.</summary>
     /// <param name="seed">The seed. Any number is valid.</param>
     /// <param name="members">The number of voters, from 1 to <see cref="Scenario.MembersMax"/>, or null to let the seed decide.</param>
     public static WorldKind Of(ulong seed, int? members = null)

@@ -12,7 +12,10 @@ internal sealed class AbsentServers(World world)
 
     public bool Contains(MemberComputer server) => _absent.Contains(server);
 
-    /// <summary>Takes down the servers that the scenario names. In half of the seeds, the operator then removes one of them.</summary>
+    /// <summary>
+    /// Takes down the servers listed in <c>Scenario.Absent</c>. In half of the seeds, also queues a reconfig that removes one of them from
+    /// the cluster.
+    /// </summary>
     public void Leave()
     {
         var chance = world.Scenario.Choice("absent servers");
@@ -47,7 +50,8 @@ internal sealed class AbsentServers(World world)
 
     private bool IsNeeded(MemberComputer absent)
     {
-        // Bootstrapping a cluster after a cutover needs all initial members, and the operator may have to re-add any server.
+        // Every server counts as needed in two cases: a cluster that bootstraps after a restore or import needs all its initial members,
+        // and a required reconfig may have to re-add any server.
         if (world.Scenario.HasCutovers || world.ReconfigQueue.IsRequired)
             return true;
         var known = world.Members.Where(HasData)

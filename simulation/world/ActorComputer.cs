@@ -3,7 +3,10 @@ namespace Quorate.Simulation;
 /// <summary>A simulated client's machine: its clocks, its single connection, and its program, which is recreated on each start.</summary>
 internal sealed class ActorComputer : ClientComputer, IActorPorts
 {
-    /// <summary>The checkers order the connections of a session by number. The connections of a witness come after the owner's.</summary>
+    /// <summary>
+    /// The offset for the connection numbers of a witness. The checkers order a session's connections by number, and the witness's
+    /// connections must sort after those of the client that owns the session.
+    /// </summary>
     private const int OwnersConnectionsMax = 1_000_000;
 
     private readonly Func<IActorPorts, IActor> _program;
@@ -32,13 +35,16 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
 
     public override MemberComputer? Server => _link?.Member;
 
-    /// <summary>The program, or null if it does not run.</summary>
+    /// <summary>The client program, or null while the process is down.</summary>
     public IActor? Actor { get; private set; }
 
     /// <summary>The program's self-reported status, or null if it is not running or reports none.</summary>
     public ActorStatus? Status => Actor?.StatusAt(Clock.Read(World.Now).Instant);
 
-    /// <summary>The files that the programs of this computer have written for its witness.</summary>
+    /// <summary>
+    /// The session ids and passwords that client processes have saved on this machine, so that the witness can close a session after its
+    /// process has exited.
+    /// </summary>
     public List<WitnessedSession> SessionFiles { get; } = [];
 
     public override bool IsFinished => Actor is null || Actor.IsFinished;

@@ -8,13 +8,13 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
 
     public abstract bool IsFinished { get; }
 
-    /// <summary>The member at the other end of the newest connection, or null.</summary>
+    /// <summary>The member that this client connected to most recently, or null if it has no connection.</summary>
     public abstract MemberComputer? Server { get; }
 
     /// <summary>The witness process on this machine, which closes the client's sessions when the client is killed; or null.</summary>
     public ClientComputer? Witness { get; set; }
 
-    /// <summary>The connections that are open on at least one side.</summary>
+    /// <summary>This client's connections that have not yet been closed by both the client and the server.</summary>
     public List<ClientLink> Links { get; } = [];
 
     /// <summary>Handles a connection that has been established.</summary>
@@ -26,16 +26,16 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>Handles a connection that failed or was closed.</summary>
     public void Closed(ClientLink link) => PostOf(link, Kind.Closed, default);
 
-    /// <summary>Resets the connections that do not lead to a member.</summary>
+    /// <summary>Resets this machine's connections to other applications. Connections to cluster members are not affected.</summary>
     public virtual void ResetOtherConnections() { }
 
     /// <summary>Asks the program to exit gracefully and restart, if it supports that.</summary>
     public virtual void ShutDown() { }
 
-    /// <summary>Tells the client that the storm has ended.</summary>
+    /// <summary>Tells the client that the fault phase has ended, so that it should finish its work.</summary>
     public abstract void Finish();
 
-    /// <summary>Tells a client that has finished to work again, until the next <see cref="Finish"/>.</summary>
+    /// <summary>Tells a finished client to start sending requests again, until the next <see cref="Finish"/>.</summary>
     public virtual void ResumeWork() { }
 
     /// <summary>Creates the program, without any state of the previous run.</summary>
@@ -63,7 +63,7 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
         SwitchOff();
     }
 
-    /// <summary>Ends the process and its witness, which resets their connections. Neither starts again.</summary>
+    /// <summary>Permanently terminates the client process and its witness process, which resets their connections.</summary>
     public void ExitForGood()
     {
         Witness?.ExitForGood();
@@ -74,7 +74,10 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
 
     protected void SwitchOff() => EndProcess(powered: false);
 
-    /// <summary>Ends the process. A computer that keeps its power resets the connections.</summary>
+    /// <summary>
+    /// Terminates the client process. If <paramref name="powered"/> is true, the machine stays on and resets the process's connections;
+    /// otherwise they just go silent.
+    /// </summary>
     protected void EndProcess(bool powered)
     {
         End(powered);

@@ -8,8 +8,8 @@ internal readonly record struct Message(int Kind, ulong Subject, DiskOutcome Out
 /// then gets all of them as one batch.
 /// </summary>
 /// <remarks>
-/// All work is triggered by one kind of event. It is scheduled when a message arrives, and for the next deadline of the process by the
-/// computer's clock. An event that fires too early is scheduled again.
+/// The computer schedules a wake-up event when a message arrives while it is busy, and for the process's next deadline, measured on the
+/// computer's own clock. If the event fires before the process can or needs to run, it is rescheduled.
 /// </remarks>
 internal abstract class Computer(World world, string name, int node, DriftingClock clock) : IEventTarget
 {
@@ -30,28 +30,36 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     /// <summary>Whether the process runs, paused or not.</summary>
     public bool IsUp { get; protected set; }
 
-    /// <summary>Whether the computer has power. If it has, it refuses connections when no process runs.</summary>
+    /// <summary>
+    /// Whether the machine is powered on. While its process is down, a powered machine refuses connections rather than ignoring them.
+    /// </summary>
     public bool IsPowered { get; protected set; } = true;
 
-    /// <summary>The number of processes so far. Messages for an earlier process are not delivered to the current one.</summary>
+    /// <summary>
+    /// The number of process starts so far, which identifies the current process. Messages for an earlier process are not delivered to the
+    /// current one.
+    /// </summary>
     public uint ProcessNumber { get; protected set; }
 
     /// <summary>The earliest time at which a paused process continues.</summary>
     public TrueTime PausedUntil { get; private set; }
 
-    /// <summary>How long the computer waits for its name server before it opens a connection.</summary>
+    /// <summary>The time that a DNS lookup takes before this computer opens a connection.</summary>
     public TimeSpan LookupTime { get; set; }
 
-    /// <summary>The position of the oldest message in the inbox. All earlier messages have left the inbox.</summary>
+    /// <summary>The sequence number of the oldest message still in the inbox. All messages with lower numbers have been dequeued.</summary>
     public long Taken => _inbox.OldestPosition;
 
-    /// <summary>The position of the next message that arrives.</summary>
+    /// <summary>The sequence number that the next message posted to the inbox will get.</summary>
     public long Posted => _inbox.Added;
 
     /// <inheritdoc cref="InputQueue{T}.TakenInOrder"/>
     protected long TakenInOrder => _inbox.TakenInOrder;
 
-    /// <summary>Whether all messages in the inbox arrived during a pause. A real host would have them in its sockets, unseen.</summary>
+    /// <summary>
+    /// Whether all messages in the inbox arrived while the process was paused. On a real host they would still be in the socket buffers, so
+    /// the process would not know about them yet.
+    /// </summary>
     protected bool IsInboxUnseen { get; set; }
 
     /// <summary>The longest estimated time to drain the inbox so far, excluding pauses.</summary>
@@ -60,7 +68,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     public int InboxCount => _inbox.Count;
     public long InboxBytes { get; private set; }
 
-    /// <summary>The active faults that keep the computer down.</summary>
+    /// <summary>The number of active faults that keep the computer down. It can start only when this is zero.</summary>
     protected int DownFaults { get; set; }
 
     protected virtual bool HasWork => _inbox.Count > 0;
@@ -68,7 +76,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     /// <summary>The next deadline of the process, by the computer's clock.</summary>
     protected abstract Instant NextDeadline { get; }
 
-    /// <summary>Processes the inbox or a deadline. Returns how long that takes.</summary>
+    /// <summary>Handles queued messages and any deadline that has passed. Returns the simulated CPU time that this takes.</summary>
     protected abstract TimeSpan Process(in ClockReading now);
 
     /// <summary>Returns whether a message may overtake others in the inbox.</summary>
@@ -76,7 +84,10 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
 
     public abstract void Start();
 
-    /// <summary>Shares the processor with work that another thread begins now. Returns by how much each delays the other.</summary>
+    /// <summary>
+    /// Models CPU contention with another thread that now starts a task of length <paramref name="work"/>. Delays the current batch by the
+    /// time that the two overlap, and returns that overlap so that the caller can delay the task too.
+    /// </summary>
     public TimeSpan ShareProcessor(TimeSpan work)
     {
         if (_freeAt <= World.Now || PausedUntil > World.Now)
@@ -94,7 +105,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
         Start();
     }
 
-    /// <summary>Adds a message to the inbox. Unless the process itself does this, call <see cref="Wake"/> afterwards.</summary>
+    /// <summary>Adds a message to the inbox. Call <see cref="Wake"/> afterwards, unless the process is posting to itself.</summary>
     public void Post(in Message message)
     {
         if (!IsUp)
@@ -117,7 +128,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
             ScheduleBy(_freeAt);
     }
 
-    /// <summary>Schedules work that no message triggers.</summary>
+    /// <summary>Schedules the process to run as soon as it is free, for work that does not arrive through the inbox.</summary>
     protected void ScheduleNow()
     {
         if (IsUp)

@@ -3,25 +3,28 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Simulates an operator who replaces the cluster by a restore or an import (kernel/docs/design/tools.md#cutover): all members stop, one
-/// empty disk gets the state, and all start after the cutover's waiting period. The clients keep running.
+/// Simulates an operator who replaces the cluster with a new one that starts from a backup or an import
+/// (kernel/docs/design/tools.md#cutover). All members are stopped and wiped, the state is written to one member's disk, and all members
+/// restart after the required waiting period. The clients keep running.
 /// </summary>
 internal sealed class Cutovers(World world) : IEventTarget
 {
     private readonly Dictionary<Server, ulong> _copied = [];
     private readonly Dictionary<SessionId, UInt128> _formerPasswords = [];
     private byte[]? _backup;
-    private Action? _tellCheckers;   // set during the wait
+    private Action? _tellCheckers;   // tells the checkers about the cutover; non-null until the new cluster starts
 
     /// <summary>The number of cutovers that have begun.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Whether all members are stopped, and wait for the start of a new ensemble.</summary>
+    /// <summary>Whether a cutover is in its waiting period: the old cluster has stopped, and the new one has not yet started.</summary>
     public bool IsWaiting => _tellCheckers is not null;
 
     private CommittedHistory History => world.HistoryCheckers.CommittedHistory;
 
-    /// <summary>Copies the backup of a member if it is complete, as a host does after a batch.</summary>
+    /// <summary>
+    /// If the given member has finished an online backup, copies the backup from its disk. A real host does the same after each batch.
+    /// </summary>
     public void Collect(MemberComputer member, Server server)
     {
         var backup = server.Backup;
@@ -32,10 +35,14 @@ internal sealed class Cutovers(World world) : IEventTarget
             world.Export.Take(Read(CopyOf(member, backup)));
         else if (backup.Stage == BackupStage.Ready && !member.Disk.HasFailed)
             _backup = CopyOf(member, backup);
-        member.Post(new((int)InputKind.Operator, (ulong)OperatorRequest.EndBackup, default, default));   // Ask would nest a batch
+        // Use Post, because Ask would start a new batch inside the current one.
+        member.Post(new((int)InputKind.Operator, (ulong)OperatorRequest.EndBackup, default, default));
     }
 
-    /// <summary>Restores the newest backup, unless its member took it without a leader.</summary>
+    /// <summary>
+    /// Replaces the cluster by restoring the newest backup on <paramref name="target"/>. Does nothing if that backup was taken without
+    /// confirmation from a leader.
+    /// </summary>
     public void Restore(MemberComputer target)
     {
         if (_backup is null || IsWaiting)
@@ -44,7 +51,8 @@ internal sealed class Cutovers(World world) : IEventTarget
         if (reader.Summary is not { } copy || !copy.IsConfirmed)
             return;
         var restore = new FolderRestore(reader, world.Seed + (ulong)Count + 1, target.Clock.Read(world.Now).Wall);
-        // The restore command knows only the sessions in the backup. It tells the operator to also wait for newer sessions to time out.
+        // The restore command computes its waiting period only from the sessions in the backup. As the command advises the operator, also
+        // wait until the sessions opened after the backup have timed out.
         var wait = History.Model.OpenSessions.Select(session => History.Find(new(session.Value))!).Where(opened => opened.Zxid > copy.Zxid)
             .Select(static opened => opened.Timeout).Append(restore.Cutover!.Wait).Max();
         Replace(target, restore.Begin, restore.Completed, wait);
@@ -56,7 +64,10 @@ internal sealed class Cutovers(World world) : IEventTarget
         };
     }
 
-    /// <summary>Imports the newest state from a snapshot in ZooKeeper's format, if a running member has that state.</summary>
+    /// <summary>
+    /// Replaces the cluster by converting the latest committed state to a ZooKeeper snapshot and importing it on <paramref name="target"/>.
+    /// Does nothing if no healthy member has applied that state.
+    /// </summary>
     public void Import(MemberComputer target)
     {
         var machines = world.Members.Where(static member => member.IsHealthy).Select(static member => member.Server!.Machine);
@@ -80,11 +91,14 @@ internal sealed class Cutovers(World world) : IEventTarget
         };
     }
 
-    /// <summary>Imports an export of an ensemble that has stopped all writes. Only the sessions of a rollback window continue.</summary>
+    /// <summary>
+    /// Replaces the cluster by importing its own export, taken after it stopped all writes. Sessions survive only if the scenario has a
+    /// rollback window, which gives them ZooKeeper-compatible passwords.
+    /// </summary>
     /// <param name="target">The member that gets the state.</param>
     /// <param name="export">The export.</param>
-    /// <param name="deletions">The zxid at which the export deleted the ephemerals of the sessions that do not continue.</param>
-    /// <param name="earliest">The time at which the export command ends.</param>
+    /// <param name="deletions">The zxid at which the export deleted the ephemeral znodes of the sessions that do not survive.</param>
+    /// <param name="earliest">The time at which the export command exits. The new cluster starts no earlier.</param>
     public void Import(MemberComputer target, FolderExport export, Zxid deletions, TrueTime earliest)
     {
         world.Counts.Fired(FaultClass.Export);
@@ -111,7 +125,10 @@ internal sealed class Cutovers(World world) : IEventTarget
         };
     }
 
-    /// <summary>Replaces an imported session's valid password in a ConnectRequest with the one that ZooKeeper would have issued.</summary>
+    /// <summary>
+    /// Rewrites a ConnectRequest for an imported session: the correct password from before the import is replaced with the one that
+    /// ZooKeeper would have issued, which is what the new cluster expects.
+    /// </summary>
     public void TranslatePassword(Span<byte> frame)
     {
         if (Kernel.Wire.ConnectRequest.TryRead(frame, out var request) && _formerPasswords.TryGetValue(request.Session, out var former)

@@ -3,7 +3,7 @@ namespace Quorate.Simulation;
 /// <summary>
 /// The total load on all members. The counts are deterministic, and do not depend on the machine that runs the simulation.
 /// </summary>
-/// <param name="Messages">Frames between members, and writes to the connections of clients in both directions.</param>
+/// <param name="Messages">The number of frames between members, plus the number of writes on client connections in both directions.</param>
 /// <param name="Bytes">The bytes of these messages.</param>
 /// <param name="Flushes">Requests to flush a file.</param>
 /// <param name="Work">The bytes that the servers have touched (kernel/docs/design/limits.md#work).</param>

@@ -1,19 +1,20 @@
 namespace Quorate.Simulation;
 
-// The inputs of the server, and the batches in which the host delivers them.
+// This part of the simulated host queues the server's inputs and delivers them in batches.
 internal sealed partial class MemberComputer
 {
     private const int IdleCallsMax = 1000;
 
     private readonly Arena _origin = new();
-    private int _idleCalls;   // consecutive batches without input that left the deadline still due
+    private int _idleCalls;   // consecutive batches that had no input, yet after which the server asked to run again immediately
 
     protected override bool HasWork => base.HasWork || _scheduler!.HasWork;
 
     protected override Instant NextDeadline => Instant.Earlier(_driver!.Server.NextDeadline, ClientMemory.NextDeadline);
 
     /// <summary>
-    /// Delivers an operator request. It is dropped while the member follows ZooKeeper, because operators cannot reach it then.
+    /// Delivers an operator request to the server. The request is dropped while the member is still following ZooKeeper's logs before a
+    /// takeover, because operators cannot reach it then.
     /// </summary>
     public void Ask(OperatorRequest request, params ReadOnlySpan<byte> argument)
     {
@@ -21,7 +22,9 @@ internal sealed partial class MemberComputer
             Request(request, argument);
     }
 
-    /// <summary>Passes on a request of the host.</summary>
+    /// <summary>
+    /// Delivers a request that the host itself makes. Unlike <c>Ask</c>, this also works before a takeover from ZooKeeper.
+    /// </summary>
     public void Request(OperatorRequest request, ReadOnlySpan<byte> argument)
     {
         Post(new((int)InputKind.Operator, (ulong)request, default, argument.IsEmpty ? default : World.Pool.Copy(argument)));
@@ -39,7 +42,7 @@ internal sealed partial class MemberComputer
         Post(new((int)InputKind.ClientOpened, link.Id.Value, default, World.Pool.Copy(_origin.Written)));
     }
 
-    /// <summary>Adds a frame of another member to the inbox.</summary>
+    /// <summary>Adds a frame received from another member to the inbox.</summary>
     public void Receive(ServerId from, PooledBytes frame)
     {
         if (PeerCodec.KindOf(frame.Span) == PeerKind.SnapshotChunk)
@@ -89,7 +92,10 @@ internal sealed partial class MemberComputer
         return time;
     }
 
-    /// <summary>Tells the server whether the host keeps clients waiting, and the size of its buffers, if these have changed.</summary>
+    /// <summary>
+    /// Tells the server about changes in the host's state: whether new connections are waiting because of overload, and how much memory the
+    /// host's client buffers use.
+    /// </summary>
     private void DeliverHostChanges(Server server, in ClockReading now)
     {
         var knowsThatClientsWait = ClientsWaitSince != TrueTime.Never;
@@ -148,7 +154,10 @@ internal sealed partial class MemberComputer
         World.MemberCheckers.InputRead(this, input);
     }
 
-    /// <summary>Counts the work of an input or of the end of a batch, and lets the checkers see the new state.</summary>
+    /// <summary>
+    /// Runs after each input and at the end of each batch. Records how much work the server did in that step, checks it against the limit,
+    /// and lets the checkers inspect the server's new state.
+    /// </summary>
     private void AfterStep(in StepWork work, InputKind? input)
     {
         World.Load.Work += work.Done;

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-// The self-checks of the kernel parts that this host runs.
+// This part of the simulated host checks the internal invariants of the server, the client scheduler and the connection gate.
 internal sealed partial class MemberComputer
 {
     public void CheckInvariants()

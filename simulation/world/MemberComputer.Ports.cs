@@ -1,9 +1,12 @@
 namespace Quorate.Simulation;
 
-// The effects of the server, which the host passes to the network and the disk.
+// This part of the simulated host performs the server's effects on the simulated network and disk.
 internal sealed partial class MemberComputer
 {
-    /// <summary>The host functions that a simulated server and its scheduler call. The calls of the server only schedule events.</summary>
+    /// <summary>
+    /// The simulated I/O for a server and its client scheduler. A call from the server never completes synchronously: it only schedules
+    /// simulator events.
+    /// </summary>
     private readonly struct SimPorts(MemberComputer member) : IPorts, IClientPorts
     {
         private World World => member.World;

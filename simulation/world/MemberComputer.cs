@@ -1,7 +1,11 @@
 namespace Quorate.Simulation;
 
-/// <summary>The computer of a member: the real server and driver as its process, and a disk that survives the process.</summary>
-/// <remarks>This file starts and ends the process. The other files are the host in the process: its batches, ports and trace.</remarks>
+/// <summary>
+/// A simulated machine that runs one cluster member. Its process runs the real server and driver, and its disk survives restarts.
+/// </summary>
+/// <remarks>
+/// This file starts and stops the process. The other parts of the class simulate the host: input batches, I/O and trace callbacks.
+/// </remarks>
 internal sealed partial class MemberComputer : Computer, IDiskOwner
 {
     private const int RestartEvent = 1;
@@ -12,11 +16,12 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     private MembersFirst _membersFirst;
     private RandomStream _seeds;
     private RandomStream _crashChance;
-    private TrueTime _snapshotUntil;  // how long it counts as receiving a snapshot
-    private int _downgrades;          // active faults that install the previous release
+    private TrueTime _snapshotUntil;  // until this time, the member is considered to be receiving a snapshot
+    private int _downgrades;          // the number of active downgrade faults; if positive, the previous release is installed
     private int _failedStarts;     // consecutive failed starts
-    private bool _hasServed;     // a server has served clients on the present disk
-    private bool _hasUndetectableLoss;   // such data loss is outside the fault model, so no server may start on this disk
+    private bool _hasServed;     // whether the member has served clients since its disk was last wiped
+    // The disk has lost data in a way that no server can detect. That is outside the fault model, so the member must stay down.
+    private bool _hasUndetectableLoss;
     private bool _hasRecovered;  // the current server has finished recovery
 
     public MemberComputer(World world, ServerId id, int node, DriftingClock clock) : base(world, $"member {id}", node, clock)
@@ -42,22 +47,26 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
 
     public Processor Processor { get; }
 
-    /// <summary>The admission gate of the current process, or null.</summary>
+    /// <summary>The admission control for new client connections, or null while the process is down.</summary>
     public SimGate? Gate { get; private set; }
 
-    /// <summary>The memory that the host retains for clients.</summary>
+    /// <summary>Tracks and limits the memory that the simulated host uses for client buffers.</summary>
     public SimClientMemory ClientMemory { get; }
 
-    /// <summary>The command that follows ZooKeeper; null once the member has taken over, or if it never had to.</summary>
+    /// <summary>
+    /// Simulates the command that tails ZooKeeper's logs before a takeover. Null after the takeover, or if there is none.
+    /// </summary>
     public ZooKeeperFollower? Follower { get; private set; }
 
     /// <summary>Whether the process is running and listening on its ports.</summary>
     public bool IsListening => IsUp && Follower is null;
 
-    /// <summary>The disk id with which the member has taken over from ZooKeeper; 0 if it has not.</summary>
+    /// <summary>The disk id that the member had when it took over from ZooKeeper, or 0 if it has not taken over.</summary>
     public ulong TakeoverDiskId { get; private set; }
 
-    /// <summary>Whether the member follows ZooKeeper, or has taken over and has not served yet.</summary>
+    /// <summary>
+    /// Whether a takeover is in progress: the member is still tailing ZooKeeper's logs, or has taken over but not yet served clients.
+    /// </summary>
     public bool IsTakingOver => Follower is not null || (TakeoverDiskId != 0 && !_hasServed && !IsWiped);
 
     /// <summary>The settings of the current server.</summary>
@@ -66,7 +75,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>The limits of the current server.</summary>
     public Limits Limits { get; private set; }
 
-    /// <summary>Whether the current server is the previous release. It differs only in the newest format version that it knows.</summary>
+    /// <summary>Whether the running server plays the previous release. It is the same code, limited to an older format version.</summary>
     public bool RunsPreviousRelease { get; private set; }
 
     public FailpointSwitches Switches { get; }
@@ -91,32 +100,36 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     public bool Leads => IsUp && Role == Role.Leader;
 
     /// <summary>
-    /// Whether the member is free of faults, apart from its links. A recovering member does not count, because recovery time depends on the
-    /// amount of data.
+    /// Whether the member is running and free of process and disk faults; network faults are ignored. A member that is still recovering is
+    /// not healthy, because recovery time depends on the amount of data.
     /// </summary>
     public bool IsHealthy => IsUp && _hasRecovered && PausedUntil <= World.Now && Disk.IsHealthy && !IsWiped
         && !(RunsPreviousRelease && World.FormatRule.IsUpgraded);
 
-    /// <summary>Whether the member is behind another by more entries than a leader keeps in memory, or receives a snapshot.</summary>
+    /// <summary>
+    /// Whether this member is receiving a snapshot, or lags behind another member by more entries than fit in the in-memory log.
+    /// </summary>
     public bool IsFarBehind => World.Now < _snapshotUntil
         || World.Members.Any(other => other.AppliedIndex.Value > AppliedIndex.Value + (ulong)other.Limits.LogRingEntries);
 
-    /// <summary>The end of the last stall of the disk that is long enough to cost a leader its majority.</summary>
+    /// <summary>
+    /// The end time of the latest disk stall that lasts at least an election timeout, and so may force a leader to step down.
+    /// </summary>
     public TrueTime DiskStalledUntil { get; private set; }
 
-    /// <summary>Since when the host has kept new connections waiting; never if it does not.</summary>
+    /// <summary>When the overloaded host began to keep new connections waiting, or <c>TrueTime.Never</c> if it is not overloaded.</summary>
     public TrueTime ClientsWaitSince { get; private set; } = TrueTime.Never;
 
     /// <summary>
-    /// Whether this member is a leader that must process a touch arriving now before it expires the session. The exception is a pause that
-    /// is indistinguishable from a late timer: it begins within a fifth of a heartbeat interval before the server's deadline, and ends
-    /// within a tenth of an interval after it.
+    /// Whether this member is the leader, and is required to process a session keep-alive that arrives now before it expires that session.
+    /// This is not required during a pause that the server cannot distinguish from a late timer: one that begins within a fifth of a
+    /// heartbeat interval before the server's deadline, and ends within a tenth of an interval after it.
     /// </summary>
     public bool ReadsBeforeExpiry => Server is { Leads: true }
         && (!IsInboxUnseen || Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline
             || ResumesAt < Clock.When(NextDeadline) || ResumesAt > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
 
-    /// <summary>When the last pause ends. The end of the storm cuts it short.</summary>
+    /// <summary>When the process resumes from its latest pause. All pauses end early when the storm phase ends.</summary>
     private TrueTime ResumesAt
     {
         get
@@ -126,19 +139,25 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         }
     }
 
-    /// <summary>Whether the server still reads its disk, or the logs of ZooKeeper.</summary>
+    /// <summary>Whether the server is still recovering from its disk, or still importing ZooKeeper's logs.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
 
-    /// <summary>Whether the disk is only a copy of ZooKeeper's data. It need not survive a crash, and its log has gaps.</summary>
+    /// <summary>
+    /// Whether the server is still importing from ZooKeeper. Its disk is then only a copy of ZooKeeper's data, so the contents need not
+    /// survive a crash, and the log may have gaps.
+    /// </summary>
     public bool IsImporting => Server!.Raft.IsImporting;
 
-    /// <summary>Whether the disk has been emptied. Such a member is not healthy, unless a new ensemble has begun.</summary>
+    /// <summary>
+    /// Whether the disk has been wiped, which makes the member count as unhealthy. Reset when the member applies an entry in a new cluster
+    /// that a restore or import has created.
+    /// </summary>
     public bool IsWiped { get; private set; }
 
     /// <summary>Whether the member will not start again, because its disk is too badly corrupted or the scenario keeps it down.</summary>
     public bool IsGivenUp { get; private set; }
 
-    /// <summary>The number of servers on this computer that stopped because of an error.</summary>
+    /// <summary>How many times the server on this computer has stopped because of an error.</summary>
     public int Failures { get; private set; }
 
     /// <summary>The error of the last server that failed, or null.</summary>
@@ -149,7 +168,10 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
 
     private bool KnowsAllDisks => _hasServed && !IsReading && !Server!.Raft.AppliedMembership.HasAnyDiskId;
 
-    /// <summary>Starts a server on the current disk, unless a fault keeps the computer down, or its release refuses the disk.</summary>
+    /// <summary>
+    /// Starts a server on the current disk. Does nothing if a fault keeps the computer down, or if the member is downgraded and the
+    /// previous release cannot read the disk's format.
+    /// </summary>
     public override void Start()
     {
         if (IsUp || DownFaults > 0 || IsGivenUp)
@@ -198,7 +220,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         }
     }
 
-    /// <summary>Begins or ends a fault that installs the previous release, and restarts the server gracefully.</summary>
+    /// <summary>
+    /// Begins or ends a downgrade to the previous release. If that changes the installed release, restarts the server gracefully.
+    /// </summary>
     public void Downgrade(bool isOn)
     {
         _downgrades += isOn ? 1 : -1;
@@ -215,7 +239,10 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
             LosePower(CrashMode.Tear);
     }
 
-    /// <summary>Starts the member again, even if it had been given up, unless its disk has a loss that no server could detect.</summary>
+    /// <summary>
+    /// Starts the member, even if the simulator had stopped restarting it. The member stays down if its disk has undetectable data loss,
+    /// which is outside the fault model.
+    /// </summary>
     public void BecomeHealthy()
     {
         IsGivenUp = _hasUndetectableLoss || Disk.Corruption.IsUndetectable;
@@ -236,7 +263,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         IsGivenUp = _hasUndetectableLoss = false;
     }
 
-    /// <summary>Cuts the power, and starts the computer again on the copy of its disk.</summary>
+    /// <summary>Cuts the power, rolls the disk back to the copy that was saved earlier, and restarts the computer.</summary>
     public void Revert()
     {
         ForceDown(CrashMode.Lose);
@@ -244,13 +271,14 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         World.Counts.Fired(FaultClass.Wipe);
         World.Checkers.Wiped(Id);
         if (_failedStarts > World.Scenario.FailedStartsMax)
-            BecomeHealthy();   // the failed starts were on the previous disk
+            BecomeHealthy();   // the failed starts happened before the disk was rolled back, so try again
         AllowUp();
     }
 
     /// <summary>
-    /// Returns whether this running member must reject a member of a foreign cluster. Until it has served clients, it can mistake any
-    /// cluster that is still waiting for a member for its own (kernel/docs/design/takeover.md#identity-after-a-takeover).
+    /// Returns whether this running member is required to reject <paramref name="stranger"/>, a member of another cluster. Until this
+    /// member has served clients, it cannot always distinguish its own cluster from another one that is still waiting for a member
+    /// (kernel/docs/design/takeover.md#identity-after-a-takeover).
     /// </summary>
     public bool MustRefuse(MemberComputer stranger) => _hasServed || (Server!.Raft.IsProvisional && stranger.KnowsAllDisks);
 
@@ -307,14 +335,16 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
             Limits = former;   // the log may not fit the smaller limits, so the operator reverts them
         else if (failed)
             World.Checkers.Failed(Id, Failure!);
-        // After a failed flush the host drops the cache of the files. After other errors the computer may or may not restart.
+        // Decide whether unflushed data in the page cache is lost. After a failed flush it always is, because the real host evicts its
+        // files from the cache. After other errors, the machine reboots half of the time.
         var losesCache = failed && (Disk.HasFailedFlush || _crashChance.Below(2) == 0);
         if (losesCache)
             LosePower(CrashMode.Tear);
         else
             EndProcess();
         if (refusesDisk && Disk.Corruption.HasHappened)
-            Disk.RemoveSetAside();   // files set aside by an earlier repair may block the next one
+            // Delete the corrupt files that an earlier repair saved in the set-aside directory, because they may block the next repair.
+            Disk.RemoveSetAside();
         if (failed && ++_failedStarts > World.Scenario.FailedStartsMax)
         {
             IsGivenUp = true;
@@ -324,7 +354,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         World.Events.Add(World.Now + _crashChance.Between(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2)), this, RestartEvent);
     }
 
-    /// <summary>Stops the server, but keeps the operating system's cache.</summary>
+    /// <summary>Kills the server process. Unflushed writes survive in the page cache.</summary>
     private void EndProcess()
     {
         var isLastBatchAtRisk = _hasRecovered && Disk.Corruption.HasRecentMisdirection;
@@ -333,7 +363,8 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         Disk.Kill();
         Disk.DropGivenUp();
 
-        // Such a loss looks like a torn tail, and is outside the fault model (kernel/docs/design/storage.md#fault-model).
+        // If a misdirected write destroyed flushed entries that no flush mark covers yet, recovery would mistake the loss for a torn tail.
+        // That is outside the fault model (kernel/docs/design/storage.md#fault-model), so the member stays down.
         if (flushed is { } last && DurableLog.AsCached(Disk).IsLostWithoutFlushMark(last))
             IsGivenUp = _hasUndetectableLoss = true;
     }

@@ -13,7 +13,7 @@ internal sealed record Outcome(
     Scenario Scenario, Violation? Violation, string Digest, TimeSpan Simulated, long Events, FaultCounts Faults, IReadOnlyList<LogLine> Log,
     IReadOnlyList<Fault> IneffectiveFaults)
 {
-    /// <summary>Why the run was not checked for all properties, or null.</summary>
+    /// <summary>The reason why some checks were skipped, such as data loss beyond the fault model, or null if all checks ran.</summary>
     public Excuse? Excuse { get; init; }
 
     /// <summary>See <see cref="LockExclusion.Overlaps"/>.</summary>

@@ -7,8 +7,10 @@ internal enum Phase
     WarmUp,
     /// <summary>The faults of the scenario occur. Safety is checked.</summary>
     Storm,
-    /// <summary>A majority, the core, has no more faults. The other members may stay impaired. Progress is checked.</summary>
+    /// <summary>
+    /// Faults have ended for a majority of the members (the core), while the others may stay down or partitioned. Liveness is checked.
+    /// </summary>
     Calm,
-    /// <summary>No server has a fault any more, and the clients work again. The availability of each member is checked.</summary>
+    /// <summary>All servers are healthy, and the clients resume sending requests. The availability of each member is checked.</summary>
     Healed,
 }

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>Bytes in a part of a pooled array. The receiver returns them to the pool.</summary>
+/// <summary>A slice of a pooled byte array. Whoever receives the value must return the array to the pool.</summary>
 internal readonly record struct PooledBytes(byte[]? Array, int Offset, int Length)
 {
     public ReadOnlySpan<byte> Span => Array.AsSpan(Offset, Length);

@@ -8,7 +8,7 @@ internal sealed class Processor(Scenario scenario)
     private long _workBefore;
     private int _inputs;
 
-    /// <summary>The time of all batches and new connections so far, of all servers on this computer.</summary>
+    /// <summary>The total CPU time spent on batches and new connections so far, accumulated across server restarts.</summary>
     public TimeSpan Busy { get; private set; }
 
     public TimeSpan LongestBatch { get; private set; }
@@ -25,7 +25,10 @@ internal sealed class Processor(Scenario scenario)
     /// <summary>Counts a send. Each socket counts once per batch, because a host coalesces its writes.</summary>
     public void CountSend(ulong socket) => _sockets.Add(socket);
 
-    /// <summary>Counts work outside of batches, and returns the time that it takes on this processor alone.</summary>
+    /// <summary>
+    /// Charges CPU time for work outside of batches. Returns the work's duration after applying the scenario's slowdown factor, ignoring
+    /// contention with batches.
+    /// </summary>
     public TimeSpan Spend(TimeSpan work)
     {
         var time = new TimeSpan(scenario.Slowdown * work.Ticks);

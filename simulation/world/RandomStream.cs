@@ -22,7 +22,7 @@ internal struct RandomStream
     /// <summary>Returns a number in [0, <paramref name="bound"/>).</summary>
     public int Below(int bound) => (int)Math.BigMul(Next(), (ulong)bound, out _);
 
-    /// <summary>Returns true with a probability given per million.</summary>
+    /// <summary>Returns true with probability <paramref name="perMillion"/> / 1,000,000.</summary>
     public bool Happens(int perMillion) => perMillion > 0 && Below(1_000_000) < perMillion;
 
     /// <summary>Returns a time span in [<paramref name="least"/>, <paramref name="bound"/>).</summary>
@@ -37,12 +37,12 @@ internal struct RandomStream
     {
         if (mean <= TimeSpan.Zero)
             return TimeSpan.Zero;
-        // −log2 of a uniform number: the integer part is the count of leading zeros, and the fraction is linear in the bits after the
-        // leading 1.
+        // Approximate −log2(u) for a uniform u in (0, 1), in 16.16 fixed point. The integer part is the number of leading zero bits, and
+        // the fraction is interpolated linearly from the bits after the leading 1.
         var bits = Next() | 1;
         var zeros = BitOperations.LeadingZeroCount(bits);
         var behind = (bits << zeros << 1) >> 48;
         var log2 = ((ulong)zeros << 16) + (0x10000 - behind);
-        return new((long)((UInt128)log2 * (ulong)mean.Ticks * 45426 >> 32));   // 45426 = ln 2 in 16.16
+        return new((long)((UInt128)log2 * (ulong)mean.Ticks * 45426 >> 32));   // 45426 is ln 2 in 16.16 fixed point
     }
 }

@@ -24,7 +24,9 @@ internal sealed class StreamBuffer
         _end += bytes.Length;
     }
 
-    /// <summary>Returns the next complete frame without its length. The span is valid until more bytes are added.</summary>
+    /// <summary>
+    /// Removes the next complete frame, if any, and returns it without its length prefix. The span is valid until more bytes are added.
+    /// </summary>
     public bool TryTakeFrame(out ReadOnlySpan<byte> frame)
     {
         frame = default;

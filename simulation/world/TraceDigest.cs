@@ -1,10 +1,12 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A rolling digest of a run: each input and each effect of each server, in order and with its bytes. If two runs of a seed have different
-/// digests, something in the kernel or the simulator does not depend on the seed alone.
+/// A running hash of every input and effect of every server, in order and including payloads. If two runs of the same seed have different
+/// digests, the kernel or the simulator is nondeterministic.
 /// </summary>
-/// <remarks>For speed, long inputs are hashed in four lanes. Each starts from the previous state, and all are combined.</remarks>
+/// <remarks>
+/// For speed, long payloads are hashed in four independent lanes, which are seeded from the current state and then folded back into it.
+/// </remarks>
 internal sealed class TraceDigest
 {
     private const ulong First = 0xA0761D6478BD642F, Second = 0xE7037ED1A0B428DB, Third = 0x8EBC6AF09C88C6E3, Fourth = 0x589965CC75374CC3;
@@ -53,7 +55,7 @@ internal sealed class TraceDigest
         (_a, _b) = (_b + (top ^ bottom), ulong.RotateLeft(_a, 23) ^ top + low);
     }
 
-    /// <summary>The input of all four lanes for a step.</summary>
+    /// <summary>A 64-byte block of input: two 64-bit words for each of the four hash lanes.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private readonly struct Block
     {

@@ -6,13 +6,14 @@ internal static class Reductions
     private static readonly int[] OperationCounts = [0, 1, 2, 3, 5, 8, 12, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120, 10_240, 100_000];
 
     /// <summary>
-    /// The number of seeds to try, including the scenario's own. Removing a client or member renumbers those after it, which changes their
-    /// random numbers.
+    /// The number of seeds to try for a reduced scenario, including its own. Removing a client or member renumbers the later ones and so
+    /// changes their random streams. The violation may then reproduce only with another seed.
     /// </summary>
     private const int SeedsTried = 4;
 
     /// <summary>
-    /// Splits the faults from the given index on into chunks of the given length, and returns a candidate without each chunk.
+    /// Splits the faults into chunks of <paramref name="length"/>, starting at index <paramref name="from"/>. Returns one candidate
+    /// scenario per chunk, with that chunk removed.
     /// </summary>
     public static List<Scenario> WithoutFaults(Scenario scenario, int from, int length)
     {
@@ -22,7 +23,7 @@ internal static class Reductions
         return candidates;
     }
 
-    /// <summary>Reduces the operations of all clients.</summary>
+    /// <summary>Returns candidate scenarios that cap the operation count of every client, lowest cap first.</summary>
     public static List<Scenario> FewerOperations(Scenario scenario)
     {
         var most = scenario.Clients.Select(static client => client.Operations).DefaultIfEmpty().Max();
@@ -30,14 +31,16 @@ internal static class Reductions
             scenario, client => client.Operations <= count ? client : client with { Operations = count }))];
     }
 
-    /// <summary>Reduces the operations of a client.</summary>
+    /// <summary>Returns candidate scenarios in which the client with the given number performs fewer operations.</summary>
     public static List<Scenario> FewerOperations(Scenario scenario, int number) =>
         [.. OperationCounts.Append(scenario.Clients[number - 1].Operations * 3 / 4).Append(scenario.Clients[number - 1].Operations - 1)
             .Where(count => count >= 0 && count < scenario.Clients[number - 1].Operations)
             .Order()
             .Select(count => WithClients(scenario, client => client.Number == number ? client with { Operations = count } : client))];
 
-    /// <summary>Removes a client, the last one first, or halves a fleet.</summary>
+    /// <summary>
+    /// Returns candidate scenarios that each remove one client (starting with the last), or halve the process count of one client fleet.
+    /// </summary>
     public static List<Scenario> FewerClients(Scenario scenario) =>
     [
         .. Enumerable.Range(1, scenario.Clients.Count).Reverse().SelectMany(gone => Reseeded(WithoutClient(scenario, gone))),
@@ -45,7 +48,10 @@ internal static class Reductions
             .Select(fleet => WithClients(scenario, client => client == fleet ? client with { Count = client.Count / 2 } : client)),
     ];
 
-    /// <summary>Removes a kind of task from all programs that have others, or a single task from one program.</summary>
+    /// <summary>
+    /// Returns candidate scenarios with fewer .NET client tasks. Each removes either one kind of task from all clients, or one task from
+    /// one client. Every client keeps at least one task.
+    /// </summary>
     public static List<Scenario> FewerTasks(Scenario scenario)
     {
         var candidates = new List<Scenario>();
@@ -64,7 +70,8 @@ internal static class Reductions
     }
 
     /// <summary>
-    /// Reduces the number of members and removes observers. The core keeps its remaining members, and the lowest ids complete the majority.
+    /// Returns candidate scenarios with fewer voters or observers. If the core (the majority that is healed after the faults) becomes too
+    /// small, the voters with the lowest ids are added to it.
     /// </summary>
     public static List<Scenario> FewerMembers(Scenario scenario)
     {
@@ -114,13 +121,15 @@ internal static class Reductions
     {
         var (network, disk) = (scenario.Network with { Tail = default }, scenario.Disk with { Tail = default, Stalls = 0 });
         var steady = scenario with { Network = network, Disk = disk, Drift = 0, TimerLateness = default };
-        // Try other seeds only if the scenario itself changes. Otherwise shrinking could keep changing the seed forever.
+        // Try other seeds only if there was variation to remove. Otherwise the shrinker could loop forever, changing nothing but the seed.
         var others = ScenarioText.Print(steady) == ScenarioText.Print(scenario) ? [] : Reseeded(steady);
         return [.. others, scenario with { Network = network }, scenario with { Disk = disk }, scenario with { Drift = 0 },
             scenario with { TimerLateness = default }];
     }
 
-    /// <summary>Halves or rounds durations and times.</summary>
+    /// <summary>
+    /// Returns candidate scenarios that each halve a duration, round a fault's start time, or remove one of a fault's targets.
+    /// </summary>
     public static List<Scenario> Shorter(Scenario scenario)
     {
         List<Scenario> candidates = scenario.HasPrograms ? [] :
@@ -147,7 +156,10 @@ internal static class Reductions
 
     private static IEnumerable<ZooKeeperPlan> Simpler(ZooKeeperPlan? plan) => plan is null ? [] : ResetEach(Knobs.ZooKeeper, plan, new());
 
-    /// <summary>Returns a record with all values reset, and then with each value reset on its own.</summary>
+    /// <summary>
+    /// Returns copies of the given record: first one with all options reset to their defaults, then one per option with only that option
+    /// reset.
+    /// </summary>
     private static IEnumerable<T> ResetEach<T>(Knob<T>[] knobs, T record, T defaults) =>
         [ResetAll(knobs, record, defaults), .. knobs.Select(knob => Reset(knob, record, defaults))];
 
@@ -202,7 +214,10 @@ internal static class Reductions
         };
     }
 
-    /// <summary>Maps the targets of all faults. Faults without any target on a side are removed.</summary>
+    /// <summary>
+    /// Applies <paramref name="change"/> to the targets and receivers of every fault, dropping those that map to null. Removes a fault that
+    /// is left with no targets, or with no receivers if it needs them.
+    /// </summary>
     private static List<Fault> MapTargets(IReadOnlyList<Fault> faults, Func<FaultTarget, FaultTarget?> change) =>
     [
         .. faults.Select(fault => fault with { Targets = Changed(fault.Targets, change), Receivers = Changed(fault.Receivers, change) })

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Shrinking;
 
 /// <summary>
-/// Reduces a scenario that has a violation, as long as the violation stays the same. It removes faults in halves, quarters and so on down
+/// Shrinks a failing scenario to a smaller one that still causes the same violation. It removes faults in halves, quarters and so on down
 /// to single ones, then clients, members and operations. Then it resets unusual settings and latencies, and halves durations.
 /// </summary>
 /// <remarks>
@@ -35,8 +35,8 @@ internal sealed class Shrinker(
             Step("up to the violation", EndAtViolation);
             Step("expectations", DropExpectations);
             Step("faults", DropFaults);
-            // Do not shrink a user's setup. Its requirements may depend on any machine, member, setting or limit, so even correct code
-            // could fail without them.
+            // If the scenario runs user code, keep its machines, members, settings and limits. The user's assertions may depend on any of
+            // them, so removing one could make even correct code fail.
             if (!Scenario.HasPrograms)
                 ReduceWorld();
             Step("durations", () => TakeAll(Reductions.Shorter));
@@ -64,7 +64,7 @@ internal sealed class Shrinker(
                 + $"members {Scenario.Servers}, {Violation.Checker} at {Violation.At}"));
     }
 
-    /// <summary>Removes everything after the violation.</summary>
+    /// <summary>Tries to end the storm phase at the time of the violation, and to drop all later faults.</summary>
     private void EndAtViolation()
     {
         var least = TimeSpan.FromMilliseconds(Math.Ceiling((Violation.At - Times.TrueTime.Start).TotalMilliseconds));
@@ -75,7 +75,10 @@ internal sealed class Shrinker(
             Try([ended with { Storm = least > Scenario.WarmUp ? least - Scenario.WarmUp : TimeSpan.FromMilliseconds(1) }]);
     }
 
-    /// <summary>Removes the expectations, which would prevent a reduction, unless the violation is an unmet expectation.</summary>
+    /// <summary>
+    /// Removes the scenario's "expect" lines, which a smaller scenario may not satisfy. Keeps them if the violation itself is an unmet
+    /// expectation.
+    /// </summary>
     private void DropExpectations()
     {
         if (Violation.Checker != nameof(Expectations))
@@ -96,20 +99,23 @@ internal sealed class Shrinker(
             Repeat(scenario => Reductions.FewerOperations(scenario, client));
     }
 
-    /// <summary>Applies the first reduction that keeps the violation, and repeats this with new candidates.</summary>
+    /// <summary>Applies the first reduction that still reproduces the violation, then starts over, until no reduction does.</summary>
     private void Repeat(Func<Scenario, List<Scenario>> cuts)
     {
         while (Try(cuts(Scenario)) is not null) { }
     }
 
-    /// <summary>Applies all reductions that keep the violation.</summary>
+    /// <summary>Makes one pass over the reductions, and applies each one that still reproduces the violation.</summary>
     private void TakeAll(Func<Scenario, List<Scenario>> cuts)
     {
         for (var at = 0; Try([.. cuts(Scenario).Skip(at)]) is { } place;)
             at += place;
     }
 
-    /// <summary>Continues with the first candidate that has the same violation. Returns its position, or null.</summary>
+    /// <summary>
+    /// Runs the given candidates, and adopts the first that reproduces the violation as the current scenario. Returns its index, or null if
+    /// none does.
+    /// </summary>
     private int? Try(List<Scenario> cuts)
     {
         if (trials.IsOver)

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Shrinking;
 
-/// <summary>Runs the candidates of a shrinker, up to a limit.</summary>
+/// <summary>Runs the shrinker's candidate scenarios, optionally in parallel, up to a maximum number of runs.</summary>
 /// <param name="most">The maximum number of runs.</param>
-/// <param name="isEnough">Returns whether another limit has been reached, or null if only the number of runs counts.</param>
+/// <param name="isEnough">An optional additional stop condition, such as a time limit.</param>
 /// <param name="jobs">The number of threads, including that of the caller.</param>
 internal sealed class Trials(int most, Func<bool>? isEnough = null, int jobs = 1)
 {
@@ -11,12 +11,12 @@ internal sealed class Trials(int most, Func<bool>? isEnough = null, int jobs = 1
     /// <summary>The number of runs so far.</summary>
     public int Runs { get; private set; }
 
-    /// <summary>Whether the limit has been reached.</summary>
+    /// <summary>Whether the maximum number of runs has been reached, or the caller's stop condition holds.</summary>
     public bool IsOver => Runs >= most || isEnough?.Invoke() == true;
 
     /// <summary>
-    /// Returns the first candidate, in the given order, that has a violation. Returns null if there is none or if <see cref="IsOver"/>
-    /// became true before. The order makes the result independent of the number of cores.
+    /// Returns the first candidate in list order that has a violation, or null if none is found before <see cref="IsOver"/> becomes true.
+    /// Using list order rather than completion order makes the result independent of the number of threads.
     /// </summary>
     /// <param name="candidates">The candidates.</param>
     /// <param name="run">Runs a candidate and returns its violation, or null. It can be called on several threads.</param>
@@ -39,7 +39,8 @@ internal sealed class Trials(int most, Func<bool>? isEnough = null, int jobs = 1
                             found = (place, violation);
         }
 
-        // Indexes are assigned in order. So a run that finds something waits only for earlier runs, which have begun already.
+        // Candidates are handed out in index order. When one has a violation, all earlier candidates have already started, so no further
+        // run is needed to find the first.
         bool TryTake(out int place)
         {
             lock (_gate)

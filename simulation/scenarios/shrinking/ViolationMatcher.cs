@@ -1,13 +1,13 @@
 namespace Quorate.Simulation.Shrinking;
 
 /// <summary>
-/// Decides whether two violations are the same: they have the same checker and the same text except for names and numbers. A reduced
-/// scenario may have a different violation, which says nothing about the original one. For a liveness failure, only the description of the
-/// underlying wait is compared.
+/// Decides whether a shrunk scenario still has the original violation, rather than an unrelated one. Two violations match if they come from
+/// the same checker and their messages are similar, ignoring names and numbers. For a liveness failure, only the description of what is
+/// being waited for is compared.
 /// </summary>
 internal sealed class ViolationMatcher(Violation violation)
 {
-    /// <summary>The minimum percentage of words that both texts must have in common.</summary>
+    /// <summary>The minimum percentage of words that two violation messages must share in order to match.</summary>
     private const int CommonMin = 60;
 
     private readonly HashSet<string> _words = Words(violation);

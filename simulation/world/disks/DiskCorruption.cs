@@ -5,19 +5,24 @@ namespace Quorate.Simulation.Disks;
 /// members may suffer it, so that each entry stays intact on a majority.
 /// </summary>
 /// <remarks>
-/// A server cannot detect a flush that lied, or a misdirected batch before any later flush mark covers it. A member that may have lost data
-/// in this way must not start again. <see cref="IsUndetectable"/> tells this when it crashes.
+/// A server cannot detect two kinds of data loss: a flush that falsely reported success, and a misdirected journal write that no later
+/// flush mark covers yet. A member that may have lost data in either way must not restart. Check <see cref="IsUndetectable"/> when the
+/// member crashes.
 /// </remarks>
 internal sealed class DiskCorruption(EventQueue events, FaultCounts counts, RandomStream chance)
 {
     private const int PreambleBlockBytes = 60;
 
     /// <summary>
-    /// The time after which the journal has a flush mark for all earlier flushes. The tail mark follows after 10 idle milliseconds.
+    /// How long after a write the simulator assumes that an on-disk flush mark covers it, so that recovery can detect its loss. This is
+    /// generous: an idle server writes such a mark (the tail mark) after 10 ms.
     /// </summary>
     private static readonly TimeSpan FlushMarkDelay = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The offsets of the headers and flush marks of a segment. The rest of its preamble is never read.</summary>
+    /// <summary>
+    /// The offsets of the headers and flush marks in a journal segment's preamble. The rest of the preamble is never read, so corrupting it
+    /// would have no effect.
+    /// </summary>
     private static readonly int[] PreambleBlocks =
         [0, SegmentHeader.MarkAt, SegmentHeader.PageBytes, SegmentHeader.PageBytes + SegmentHeader.MarkAt];
 
@@ -26,30 +31,34 @@ internal sealed class DiskCorruption(EventQueue events, FaultCounts counts, Rand
     private TrueTime _doubtfulUntil;
     private bool _lostToFalseFlushes;
 
-    /// <summary>Whether flushes currently report success without any effect.</summary>
+    /// <summary>Whether flushes currently report success without making any data durable.</summary>
     public bool IsLying { get; set; }
 
     /// <summary>Whether any data was destroyed, or may have been.</summary>
     public bool HasHappened { get; private set; }
 
     /// <summary>
-    /// Whether no server has started since the corruption. A running server has the entries after the corruption in memory.
+    /// Whether the disk has been corrupted since the server last started. The running server may not notice, because it still has its
+    /// entries in memory.
     /// </summary>
     public bool IsUndetected { get; private set; }
 
     /// <summary>Whether a crash now would leave a loss that no server could detect.</summary>
     public bool IsUndetectable => _lostToFalseFlushes || HasRecentMisdirection;
 
-    /// <summary>Whether a write was misdirected so recently that a flush mark need not cover it yet.</summary>
+    /// <summary>
+    /// Whether a write was misdirected so recently that there may be no flush mark for it yet, in which case recovery could not detect the
+    /// loss.
+    /// </summary>
     public bool HasRecentMisdirection => events.Now < _doubtfulUntil;
 
     /// <summary>Records that a server started and read the disk.</summary>
     public void Detected() => IsUndetected = false;
 
-    /// <summary>Misdirects the next write to a kind of file.</summary>
+    /// <summary>Makes the next write to a file of the given kind land at a wrong offset.</summary>
     public void MisdirectNext(DiskFileKind kind) => _misdirected = kind;
 
-    /// <summary>Flips a random bit in the flushed sectors of a kind of file, if there are any.</summary>
+    /// <summary>Flips a random bit in a flushed sector of a file of the given kind. Does nothing if there is no such sector.</summary>
     /// <param name="files">The files of the disk.</param>
     /// <param name="kind">The kind of file.</param>
     /// <param name="may">Returns whether a sector of a file may be corrupted. By default all may be.</param>
@@ -67,7 +76,10 @@ internal sealed class DiskCorruption(EventQueue events, FaultCounts counts, Rand
         Happened(FaultClass.BitRot, kind);
     }
 
-    /// <summary>Corrupts a whole file of a kind, as a broken file system or a careless operator does.</summary>
+    /// <summary>
+    /// Damages a file of the given kind as a broken file system or a careless operator might: empties it, truncates it, flips a bit, zeroes
+    /// its tail, or replaces it with another file.
+    /// </summary>
     /// <param name="files">The files of the disk.</param>
     /// <param name="kind">The kind of file.</param>
     /// <param name="all">The files of all disks, from which a replacement may be chosen.</param>
@@ -141,7 +153,7 @@ internal sealed class DiskCorruption(EventQueue events, FaultCounts counts, Rand
         file.ForgetFalseFlush();
     }
 
-    /// <summary>Resets the corruption after the disk was emptied.</summary>
+    /// <summary>Clears the pending and undetectable corruption after the disk has been wiped.</summary>
     public void Wiped() => (_doubtfulUntil, _lostToFalseFlushes, _misdirected) = (default, false, null);
 
     private void Happened(FaultClass fault, DiskFileKind kind)

@@ -9,7 +9,7 @@ internal sealed record DiskPlan
     /// <summary>The minimum time of a flush.</summary>
     public TimeSpan Flush { get; init; } = TimeSpan.FromMicroseconds(200);
 
-    /// <summary>The mean additional time of a request.</summary>
+    /// <summary>The mean of the random, exponentially distributed latency that is added to each request.</summary>
     public TimeSpan Tail { get; init; } = TimeSpan.FromMicroseconds(100);
 
     /// <summary>The rate of requests that stall, per million.</summary>

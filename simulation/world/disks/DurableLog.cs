@@ -8,7 +8,7 @@ internal sealed class DurableLog
     private readonly OrderedDictionary<ulong, LogPosition> _snapshots = [];
     private readonly Func<SimFile, byte[]> _contentOf;
     private LogIndex _snapshot;   // the last entry covered by an intact snapshot
-    private LogIndex _proven;     // the last entry whose flush a later record or the tail mark proves
+    private LogIndex _proven;     // the last entry that a later record or the tail mark shows to have been flushed
 
     private DurableLog(SimDisk disk, DiskFile without, Func<SimFile, byte[]> contentOf)
     {
@@ -29,7 +29,8 @@ internal sealed class DurableLog
         var mark = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
             .SelectMany(file => DataFolderReport.TailMark(_contentOf(file))).MaxBy(static slot => slot.Sequence);
         ReadJournal(disk, superblock, mark?.Segment ?? 0, without);
-        // An older mark may belong to entries that a snapshot or a later segment has replaced.
+        // Trust the tail mark only if it refers to the newest segment. An older tail mark may describe entries that a snapshot or a later
+        // segment has since replaced.
         if (mark?.Segment >= superblock.State.FirstSegment && _records.TrueForAll(one => one.Segment <= mark.Segment))
             RecordFlushMark(mark.Position.Index);
     }
@@ -39,30 +40,37 @@ internal sealed class DurableLog
     /// <summary>The snapshots that the superblock names, intact or not.</summary>
     public IReadOnlyList<SnapshotPointer> NamedSnapshots { get; } = [];
 
-    /// <summary>The intact records whose flush a flush mark proves.</summary>
+    /// <summary>
+    /// The intact journal records that a flush mark shows to have been flushed, so that recovery would detect their loss.
+    /// </summary>
     public IEnumerable<(ulong Segment, LogPosition Entry)> ProvenRecords =>
         _records.Where(one => one.Record.Position.Index <= _proven).Select(static one => (one.Segment, one.Record.Position));
 
     /// <summary>Reads only the flushed content of a disk.</summary>
     public static DurableLog Of(SimDisk disk) => new(disk, without: default, static file => file.Flushed());
 
-    /// <summary>Reads a disk as a server does after a kill, with the writes that only the operating system has.</summary>
+    /// <summary>
+    /// Reads the given disk including unflushed writes in the page cache, as a server sees it after its process was killed.
+    /// </summary>
     public static DurableLog AsCached(SimDisk disk) => new(disk, without: default, static file => file.Cached());
 
-    /// <summary>Reads a disk as if none of its flushes had lied.</summary>
+    /// <summary>Reads the given disk as if every flush that reported success had really made its data durable.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="without">A journal segment or snapshot to leave out.</param>
     public static DurableLog AsReported(SimDisk disk, DiskFile without = default) =>
         new(disk, without, static file => file.ReportedFlushed());
 
-    /// <summary>Returns whether an intact snapshot ends at an index or after it.</summary>
+    /// <summary>Returns whether an intact snapshot covers the given index.</summary>
     public bool IsInSnapshot(LogIndex index) => index <= _snapshot;
 
-    /// <summary>Returns whether the disk has an entry, as a record or in a snapshot.</summary>
+    /// <summary>Returns whether the disk has the given entry, either as a journal record or in a snapshot.</summary>
     public bool Has(LogPosition entry) =>
         entry.Index <= _snapshot || (_entries.TryGetValue(entry.Index.Value, out var found) && found == entry);
 
-    /// <summary>Returns whether an entry is missing, and neither a later record nor the tail mark shows that it was flushed.</summary>
+    /// <summary>
+    /// Returns whether the given entry is lost undetectably: it is missing, and neither a later record nor the tail mark shows that it had
+    /// been flushed.
+    /// </summary>
     public bool IsLostWithoutFlushMark(LogPosition entry) => !Has(entry) && entry.Index > _proven;
 
     /// <summary>Returns whether the disk has all entries up to the given one.</summary>
@@ -74,7 +82,7 @@ internal sealed class DurableLog
         return Has(entry);
     }
 
-    /// <summary>Returns the entries whose records touch a sector of a journal segment.</summary>
+    /// <summary>Returns the entries whose records overlap the given sector of the given journal segment.</summary>
     public IEnumerable<LogPosition> EntriesIn(ulong segment, int sector)
     {
         var (from, to) = (sector * SimFile.SectorBytes, (sector + 1) * SimFile.SectorBytes);
@@ -82,11 +90,16 @@ internal sealed class DurableLog
             .Select(static one => one.Record.Position);
     }
 
-    /// <summary>Returns whether recovery could detect the loss of a journal sector, because a mark proves that it was flushed.</summary>
+    /// <summary>
+    /// Returns whether recovery could detect the loss of the given journal sector, because a flush mark shows that the sector had been
+    /// flushed.
+    /// </summary>
     public bool IsProven(ulong segment, int sector)
     {
         if (sector * SimFile.SectorBytes < SegmentHeader.RecordsAt)
-            return true;   // the tail mark names each segment before it gets records
+            // The loss of a segment's preamble is always detected, because the tail mark names each segment before records are written to
+            // it.
+            return true;
         var entries = EntriesIn(segment, sector);
         return entries.Any() && entries.All(entry => entry.Index <= _proven);
     }

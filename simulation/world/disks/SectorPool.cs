@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Disks;
 
 /// <summary>
-/// The sectors of a disk's files, identified by number. 0 means none. They are parts of larger arrays, since tens of thousands of small
-/// ones would slow down each garbage collection. Rented sectors are not cleared.
+/// A pool of sector buffers for a disk's files. Each is identified by a number, with 0 meaning none. The buffers are slices of larger
+/// arrays, because tens of thousands of small arrays would slow down garbage collection. Rented sectors are not cleared.
 /// </summary>
 internal sealed class SectorPool
 {

@@ -1,9 +1,12 @@
 namespace Quorate.Simulation.Disks;
 
-/// <summary>Receives the results of a disk.</summary>
+/// <summary>Receives request completions and stall notifications from a simulated disk.</summary>
 internal interface IDiskOwner
 {
-    /// <summary>Handles the end of a request of the current server. The receiver must return the bytes to the pool.</summary>
+    /// <summary>
+    /// Called when a disk request of the running server completes. The implementation must return <paramref name="found"/>, the data that
+    /// was read, to the pool.
+    /// </summary>
     void DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found);
 
     /// <summary>Handles the beginning of a random stall.</summary>
@@ -11,8 +14,8 @@ internal interface IDiskOwner
 }
 
 /// <summary>
-/// The disk of a member. Requests on the same file end in order, requests on different files in any order. Written data can be lost until a
-/// flush that began later has ended. The disk survives its servers.
+/// A member's simulated disk, which survives server restarts. Requests on the same file complete in order, and requests on different files
+/// in any order. A write can be lost until a flush issued after it has completed.
 /// </summary>
 internal sealed class SimDisk(
     EventQueue events, BytePool pool, DiskPlan plan, FaultCounts counts, DiskCorruption corruption,
@@ -28,7 +31,7 @@ internal sealed class SimDisk(
     private int _deleted;
     private bool _isInOrder = true;
     private readonly SimFile.SharedPools _memory = new();
-    private readonly Dictionary<ulong, Request> _open = [];   // by the number of the request
+    private readonly Dictionary<ulong, Request> _open = [];   // requests in flight, keyed by request number
     private ulong _requests;
     private readonly List<DiskFile> _unreadable = [];
     private RandomStream _timing = timing;
@@ -61,16 +64,24 @@ internal sealed class SimDisk(
     /// <summary>Whether a read or a listing of the current server has failed.</summary>
     public bool HasFailedRead => _unreadable.Count > 0;
 
-    /// <summary>The files that the current server has failed to read. A failed listing adds the default value.</summary>
+    /// <summary>
+    /// The files that the running server has failed to read. A failed directory listing is recorded as <c>default(DiskFile)</c>.
+    /// </summary>
     public IReadOnlyList<DiskFile> Unreadable => _unreadable;
 
     /// <summary>Whether a flush has failed since the last loss of power.</summary>
     public bool HasFailedFlush { get; private set; }
 
-    /// <summary>Whether data that was reported as flushed may be gone. A request that reports its failure destroys no such data.</summary>
+    /// <summary>
+    /// Whether flushed data may have been lost, through corruption or a rollback to an older copy. I/O errors do not count, because they
+    /// never destroy data that was already flushed.
+    /// </summary>
     public bool MayHaveLostData => _wasReverted || Corruption.HasHappened;
 
-    /// <summary>Whether the current server has a reason to stop: one of its changes has failed, or the disk may have lost data.</summary>
+    /// <summary>
+    /// Whether this disk has given the running server a legitimate reason to stop: a modifying request such as a write or flush has failed,
+    /// or flushed data may have been lost.
+    /// </summary>
     public bool HasFailed => _hasFailedChange || MayHaveLostData;
 
     /// <summary>The injected corruption of flushed data.</summary>
@@ -83,7 +94,7 @@ internal sealed class SimDisk(
     public bool IsHealthy =>
         Slowness == 1 && _lastStallEnd <= events.Now && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
 
-    /// <summary>The longest time that a request has taken, apart from faults.</summary>
+    /// <summary>The highest latency of any request that was issued while the disk was healthy.</summary>
     public TimeSpan LongestRequest { get; private set; }
 
     /// <summary>The number of requests in progress.</summary>
@@ -102,7 +113,10 @@ internal sealed class SimDisk(
     /// <summary>The number of flushes of snapshot files, whether the member wrote or received them.</summary>
     public int Snapshots { get; private set; }
 
-    /// <summary>Calls a function once, before or after a flush of a kind of file. If it returns true, the power fails then.</summary>
+    /// <summary>
+    /// Registers a one-time callback for just before or after the next flush of the given kind of file. The callback returns true if it
+    /// cuts the power at that point.
+    /// </summary>
     public void AwaitFlush(FaultCue cue, DiskFileKind kind, Func<bool> then) => _awaited.Add((cue, kind, then));
 
     /// <summary>Holds back all new flushes until the given time.</summary>
@@ -130,7 +144,8 @@ internal sealed class SimDisk(
         var at = begin + Duration(request);
         if (request.Kind != EffectKind.DiskList)
         {
-            // An empty file counts as missing. It exists only to keep the requests on it in order.
+            // Create a missing file now, so that BusyUntil can keep its requests in order. The server cannot tell, because an empty file is
+            // reported as missing.
             var file = Find(request.Place.File) ?? Create(request.Place.File);
             file.BusyUntil = at = TrueTime.Later(at, file.BusyUntil);
         }
@@ -143,7 +158,7 @@ internal sealed class SimDisk(
     public void HandleEvent(int what, ulong subject, PooledBytes bytes)
     {
         if (!_open.Remove(subject, out var request))
-            return;   // its process has ended
+            return;   // the process that issued the request has exited
         if (request.Kind == EffectKind.DiskFlush && TriggerCue(FaultCue.Before, request.Place.File.Kind))
         {
             pool.Return(request.Bytes);
@@ -158,7 +173,10 @@ internal sealed class SimDisk(
         owner.DiskDone(request.Ticket, outcome, found);
     }
 
-    /// <summary>Handles the end of a killed process. The operating system has accepted some of its requests and completes them.</summary>
+    /// <summary>
+    /// Handles the death of the server process. A random prefix of its in-flight writes has already reached the operating system and takes
+    /// effect; the other requests are dropped.
+    /// </summary>
     public void Kill()
     {
         var taken = _chance.Below(_open.Count + 1);
@@ -217,7 +235,10 @@ internal sealed class SimDisk(
     /// <summary>Saves a copy of the flushed data for <see cref="Revert"/>.</summary>
     public void Copy() => _copy = Flushed();
 
-    /// <summary>Restores the copied data. This counts as a reason for a server to stop.</summary>
+    /// <summary>
+    /// Rolls the disk back to the data saved by <c>Copy</c>. This can lose flushed data, so from now on the checkers accept it if the
+    /// server stops with an error.
+    /// </summary>
     public void Revert()
     {
         Load(_copy);
@@ -249,7 +270,10 @@ internal sealed class SimDisk(
         }
     }
 
-    /// <summary>Performs the reads of a process that has not started its server yet.</summary>
+    /// <summary>
+    /// Synchronously performs the disk reads of <paramref name="reader"/>, for a process that inspects its data directory before starting
+    /// the server.
+    /// </summary>
     public void ReadAtOnce(ReadOnlyRecovery reader)
     {
         var effects = new Effects();
@@ -279,8 +303,8 @@ internal sealed class SimDisk(
         span = new(span.Ticks * Slowness);
         if (HasRandomStalls && _timing.Happens(plan.Stalls))
         {
-            // A stall affects the whole device and does not depend on its slowness. Otherwise a stall that begins in the storm could last
-            // longer than the calm phase.
+            // The stall is added after the Slowness factor has been applied. If it were multiplied too, a stall that begins in the storm
+            // phase could outlast the calm phase.
             counts.Fired(FaultClass.DiskStall);
             var stall = _timing.Exponential(plan.Stall);
             span += stall;

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Disks;
 
 /// <summary>
-/// A file as a running computer sees it, in sectors. For each sector written since the last flush it also keeps the content that is still
-/// on the disk. Sectors that were never written contain zeros and use no memory.
+/// A simulated file, stored as sectors. It holds the content that reads see (the page cache) and, for each sector written since the last
+/// flush, the older content that is still on disk. Sectors that were never written read as zeros and use no memory.
 /// </summary>
 internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools memory)
 {
@@ -10,7 +10,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
 
     internal struct Sector
     {
-        public int Number;   // 0 if all bytes are zero
+        public int Number;   // the sector's buffer in the SectorPool, or 0 if the sector is all zeros
         public bool IsUnflushed;
         public bool IsGivenUp;   // after a failed flush: the operating system treats it as written, but it is not on the disk
     }
@@ -37,10 +37,10 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     /// <summary>Whether the last flush of the file reported success without any effect.</summary>
     public bool HasFalseFlush => _atFalseFlush is not null;
 
-    /// <summary>Whether the file was deleted and only waits for its removal from the list.</summary>
+    /// <summary>Whether the file has been deleted. <c>SimDisk</c> removes deleted files from its file list lazily.</summary>
     public bool IsDeleted { get; set; }
 
-    /// <summary>When the last request on the file ends. Requests on the same file end in order.</summary>
+    /// <summary>When the most recent request on this file completes. A later request must not complete before this time.</summary>
     public Times.TrueTime BusyUntil { get; set; }
 
     /// <summary>Returns a copy of the bytes at an offset, up to the end of the file.</summary>
@@ -64,7 +64,10 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return new(found, 0, count);
     }
 
-    /// <summary>Returns a copy of the flushed data or, if the last flush lied, of the data that it should have made durable.</summary>
+    /// <summary>
+    /// Returns a copy of the data that the server believes to be durable. This differs from the flushed data if the last flush falsely
+    /// reported success.
+    /// </summary>
     public byte[] ReportedFlushed()
     {
         if (_atFalseFlush is null)
@@ -82,7 +85,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     /// <summary>Returns a copy of the data that a read finds, flushed or not.</summary>
     public byte[] Cached() => CopyCurrent(Length);
 
-    /// <summary>Records whether a flush lied and, if so, which data it covered.</summary>
+    /// <summary>Records whether a flush falsely reported success. If it did, saves the content that it should have made durable.</summary>
     public void RecordFlush(bool isFalse) => _atFalseFlush = isFalse ? Cached() : null;
 
     public void ForgetFalseFlush() => _atFalseFlush = null;
@@ -134,7 +137,10 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         _durableLength = Length;
     }
 
-    /// <summary>Applies a failed flush: each sector is either written or given up, and later flushes do not retry it.</summary>
+    /// <summary>
+    /// Simulates a failed fsync: each dirty sector either reaches the disk or is abandoned, at random. Later flushes do not retry the
+    /// abandoned sectors.
+    /// </summary>
     public void FailFlush(ref RandomStream chance)
     {
         var kept = 0;
@@ -170,7 +176,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     {
         var length = _durableLength;
         var lost = 0;
-        // A disk that writes its cache in order keeps the first part of the writes.
+        // Prefix mode models a disk that writes back its cache in order, so only the earliest writes survive.
         var kept = mode == CrashMode.Prefix ? chance.Below(Unflushed + 1) : 0;
         for (var i = 0; i < Unflushed; i++)
         {
@@ -197,7 +203,10 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return lost;
     }
 
-    /// <summary>Flips a bit in the first bytes of a sector. Returns false if the sector is not completely flushed.</summary>
+    /// <summary>
+    /// Flips a random bit in the first <paramref name="usedBytes"/> bytes of the given sector. Returns false if the sector is not
+    /// completely flushed.
+    /// </summary>
     public bool Rot(int sector, ref RandomStream chance, int usedBytes = SectorBytes)
     {
         var start = sector * SectorBytes;
@@ -228,7 +237,10 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return copy;
     }
 
-    /// <summary>Returns how many of the bytes at a position lie in the same sector.</summary>
+    /// <summary>
+    /// Returns how many of the <paramref name="length"/> bytes starting at offset <paramref name="at"/> lie before the next sector
+    /// boundary.
+    /// </summary>
     private static int PartOf(int at, int length) => Math.Min(SectorBytes - at % SectorBytes, length);
 
     private Span<byte> WritableBytes(ref Sector sector, bool isOverwritten = false)
@@ -312,8 +324,8 @@ internal enum CrashMode
     Tear,
     /// <summary>The sectors written first are kept.</summary>
     Prefix,
-    /// <summary>All are lost.</summary>
+    /// <summary>All unflushed sectors are lost.</summary>
     Lose,
-    /// <summary>All are kept.</summary>
+    /// <summary>All unflushed sectors survive.</summary>
     Keep,
 }

@@ -14,7 +14,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>The limit of unsent bytes at which the server closes the connection.</summary>
     private const int OutputBytes = 8 << 20;
 
-    /// <summary>The limit of unsent bytes at which the server is notified of a slow reader. It is notified again below half.</summary>
+    /// <summary>
+    /// The number of unsent reply bytes above which the server is told that the client has stalled. When half as many remain, the server is
+    /// told that the client has caught up.
+    /// </summary>
     private const int StallBytes = 2 << 10;
 
     private static readonly TimeSpan DetectionDelayMin = TimeSpan.FromMilliseconds(300), DetectionDelayMax = TimeSpan.FromSeconds(20);
@@ -38,14 +41,15 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private FrameSplitter _splitter = new(member.Limits.FrameBytes);
     private readonly StreamBuffer _unread = new();
     private bool _isPaused, _isClosedByServer, _isFrameServed;
-    private PendingLink? _pending;   // the connection as the gate knows it, until the first reply
-    private bool _hasAsked;   // the client has sent data, which causes a reset if its SYN was dropped
+    private PendingLink? _pending;   // this connection's entry in the admission gate; null after the first reply
+    private bool _hasAsked;   // Whether the client has sent data. If so, a dropped SYN is not retried, because that data causes a reset.
     private long _pendingToClient;
     private (long Replies, long Requests) _counted;   // the bytes currently charged to the host's client memory
     private TrueTime _readAt;   // when the client last read bytes, or had none to read
     private bool _stalls;
     private TrueTime _reportsProgressAt;
-    private TrueTime? _progressAt;   // when the server last heard that the client stalled or read; null unless it is stalled
+    // When the server was last told that the client had stalled or had read some replies. Null while the client is not stalled.
+    private TrueTime? _progressAt;
     private uint _processNumber;
     private Zxid _appliedAtClose;
     private int _unanswered;
@@ -55,7 +59,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     public MemberComputer Member => member;
 
-    /// <summary>The place in the network's list of connections.</summary>
+    /// <summary>This connection's node in the network's linked list of connections, kept for constant-time removal.</summary>
     public LinkedListNode<ClientLink>? Place { get; set; }
 
     public override bool IsCongested => _stalls;
@@ -67,16 +71,19 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>The session of the connection, as soon as the client knows it.</summary>
     public SessionId Session { get; set; }
 
-    /// <summary>When the gate passed the connection to the server.</summary>
+    /// <summary>When the admission gate handed the connection to the server, or <c>TrueTime.Never</c> if it has not.</summary>
     public TrueTime AdmittedAt { get; private set; } = TrueTime.Never;
 
-    /// <summary>What the client's ConnectRequest asks for; null until the host has delivered a valid one.</summary>
+    /// <summary>The session id and last seen zxid from the client's ConnectRequest, or null until a valid one has been delivered.</summary>
     public RequestedSession? Handshake { get; private set; }
 
     /// <summary>The session that the member has granted, or none.</summary>
     public SessionId GrantedSession { get; private set; }
 
-    /// <summary>Whether the client has sent an auth or SASL packet, or has been told that it must.</summary>
+    /// <summary>
+    /// Whether authentication may fail on this connection: the client has sent an auth or SASL packet, or has been told that SASL is
+    /// required.
+    /// </summary>
     public bool MayFailLogin { get; private set; }
 
     /// <summary>The session timeout that the member has granted.</summary>
@@ -91,39 +98,56 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Whether the client is connected, and waits for nothing but the reply to its closeSession.</summary>
     public bool AwaitsOnlyClose => _open[0] && _open[1] && _unanswered == 1 && _closeXid is not null;
 
-    /// <summary>Whether the server throttles the open connection, and so touches its session itself.</summary>
+    /// <summary>
+    /// Whether the connection is open but throttled. The server then cannot read the client's pings, so it keeps the session alive on the
+    /// client's behalf.
+    /// </summary>
     public bool IsKeptAlive => IsThrottled && _open[1];
 
-    /// <summary>When the server last stopped or resumed reading.</summary>
+    /// <summary>When the server last started or stopped throttling this connection.</summary>
     public TrueTime ThrottledSince { get; private set; }
 
-    /// <summary>For how long the throttled client has taken none of its waiting replies, as far as the host has told the server.</summary>
+    /// <summary>How long the throttled client has gone without reading any of its pending replies, as far as the server knows.</summary>
     public TimeSpan UnreadFor => _progressAt is { } at ? world.Now - TrueTime.Later(at, ThrottledSince) : TimeSpan.Zero;
 
-    /// <summary>The value of <see cref="UnreadFor"/> up to which the server touches the session.</summary>
+    /// <summary>
+    /// How long the server keeps a throttled session alive while its client reads no replies. After that, it considers the client frozen.
+    /// </summary>
     public TimeSpan UnreadForMax => 3 * Timeout;
 
-    /// <summary>Whether <see cref="UnreadForMax"/> has passed on the fastest clock.</summary>
+    /// <summary>
+    /// Whether the server may consider the client frozen, because <see cref="UnreadForMax"/> has elapsed on a clock with the maximum drift.
+    /// </summary>
     public bool MaySeemFrozen => UnreadFor * (1 + world.Scenario.Drift / 1e6) > UnreadForMax;
 
-    /// <summary>Since when the connection is throttled and its client has not seemed frozen.</summary>
+    /// <summary>
+    /// Since when the server has had to keep this session alive: the start of throttling, or the time at which a seemingly frozen client
+    /// resumed reading.
+    /// </summary>
     public TrueTime KeptAliveSince { get; private set; }
 
     /// <summary>Whether the connection is open as far as the member knows.</summary>
     public bool IsOpenAtMember => _open[1];
 
-    /// <summary>When the member's host delivered the first frame of the client, the ConnectRequest, or never if it has not.</summary>
+    /// <summary>
+    /// When the client's first frame, the ConnectRequest, was delivered to the server, or <c>TrueTime.Never</c> if it has not been.
+    /// </summary>
     public TrueTime AskedAt { get; private set; } = TrueTime.Never;
 
-    /// <summary>When the member closed its side or noticed the end, or never.</summary>
+    /// <summary>
+    /// When the member closed the connection or noticed that it was closed, or <c>TrueTime.Never</c> if neither has happened.
+    /// </summary>
     public TrueTime ClosedAt { get; private set; } = TrueTime.Never;
 
-    /// <summary>When the client last got a reply other than a pong, caught up with its replies, or began to wait.</summary>
+    /// <summary>
+    /// The start of the client's current wait for a reply. It is reset by any reply other than a ping reply, by a request on an idle
+    /// connection, and when a stalled client catches up.
+    /// </summary>
     public TrueTime ServedAt { get; private set; }
 
     /// <summary>
-    /// Since when the client's pending requests, including unread ones, have had no reply other than pongs. Never if none is pending, or if
-    /// the client is not reading its replies.
+    /// Since when the client has been waiting without any reply, ping replies aside. Requests that the server has not yet read also count.
+    /// <c>TrueTime.Never</c> if no request is pending, or if the client is not reading its replies.
     /// </summary>
     public TrueTime WaitsSince => HasRequests && !_stalls ? ServedAt : TrueTime.Never;
 
@@ -152,7 +176,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         Send(0, Segment.Dial, default);
     }
 
-    /// <summary>Passes the connection from the gate to the server.</summary>
+    /// <summary>Hands the connection from the admission gate to the server, and delivers any bytes that were buffered meanwhile.</summary>
     public void Admit()
     {
         AdmittedAt = world.Now;
@@ -229,7 +253,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         member.Wake();
     }
 
-    /// <summary>Returns whether replies have waited for longer than a span, and the client has read none of them.</summary>
+    /// <summary>Returns whether replies are pending and the client has read nothing for longer than <paramref name="span"/>.</summary>
     public bool HasReadNothingFor(TimeSpan span) => _counted.Replies > 0 && world.Now - _readAt > span;
 
     /// <summary>Closes the connection because its client does not read.</summary>
@@ -239,7 +263,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         CloseByServer();
     }
 
-    /// <summary>Closes the connection on the server's side, after the bytes already sent. The server is notified, too.</summary>
+    /// <summary>
+    /// Closes the connection from the server's side. Bytes already sent still reach the client, and the server gets a <c>ClientClosed</c>
+    /// input.
+    /// </summary>
     public void CloseByServer(Zxid applied = default)
     {
         _isClosedByServer = true;
@@ -262,7 +289,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Records that the server starts or stops throttling the connection.</summary>
     public void RecordThrottle() => KeptAliveSince = ThrottledSince = world.Now;
 
-    /// <summary>Records that the server learns that the client has stalled, has read a part of its replies, or has caught up.</summary>
+    /// <summary>
+    /// Records that the server has been told about the client's reading: the client has stalled, has read some replies, or has caught up.
+    /// </summary>
     public void RecordReading(InputKind kind)
     {
         var hadStopped = MaySeemFrozen;
@@ -271,10 +300,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             return;
         KeptAliveSince = world.Now;
         if (world.Liveness.MayKeepAlive(this))
-            world.HistoryCheckers.Expiry.Touched(Session);   // the connection may end before the next inspection
+            // Tell the expiry checker now, because the connection may close before the world's next periodic inspection does so.
+            world.HistoryCheckers.Expiry.Touched(Session);
     }
 
-    /// <summary>Records that the scheduler has served this connection's oldest frame, which touches its session.</summary>
+    /// <summary>
+    /// Records that the scheduler has delivered this connection's oldest frame to the server, which keeps the session alive.
+    /// </summary>
     public void RecordServed()
     {
         _isFrameServed = true;
@@ -291,7 +323,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     public override void Release(byte[] buffer)
     {
-        // Each buffer has one frame. The host may drop those of a connection that it has closed.
+        // Each buffer holds one frame. The host may discard unserved frames of a closed connection, so tell the expiry checker that the
+        // server never saw this one.
         if (!_isFrameServed && !_open[1])
             world.HistoryCheckers.Expiry.ClosedByServer(Session, Id);
         _isFrameServed = false;
@@ -299,7 +332,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     }
 
     /// <summary>
-    /// Handles the exit of the server or the client's program. If its computer still has power, it resets the connection.
+    /// Handles the exit of the server or client process on <paramref name="gone"/>. If that machine still has power, its operating system
+    /// resets the connection.
     /// </summary>
     public void Ended(Computer gone)
     {
@@ -357,7 +391,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         member.Wake();
     }
 
-    /// <summary>Closes a side that detects the broken connection.</summary>
+    /// <summary>Closes the given side of the connection, after that side has detected a network partition.</summary>
     private void Break(int side)
     {
         if (!_open[side])
@@ -459,7 +493,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             if (kind == FrameKind.Bad)
             {
                 Send(1, Segment.Close, default);
-                CloseServer();   // the frames before it are still served
+                CloseServer();   // the valid frames before the malformed one are still served
                 return;
             }
             var isHandshake = AskedAt == TrueTime.Never;
@@ -498,7 +532,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void RecordRequest(OpCode op, int? xid)
     {
         MayFailLogin |= op is OpCode.Auth or OpCode.Sasl;
-        // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
+        // A closeSession or an unknown opcode is a connection's last request: the server closes the connection after it. Record only the
+        // first such request.
         if (HasSentLastRequest || !(op == OpCode.CloseSession || Operations.IsUnknown(op)))
             return;
         HasSentLastRequest = true;

@@ -1,9 +1,12 @@
 namespace Quorate.Simulation.Net;
 
-/// <summary>The network between all computers: latencies, cut and clogged directions, links of members, connections of clients.</summary>
+/// <summary>
+/// The simulated network. It models latencies, partitions ("cuts") and stalls ("clogs") per direction, and owns the links between members
+/// and the client connections.
+/// </summary>
 internal sealed class Network
 {
-    /// <summary>The state of a direction between two computers.</summary>
+    /// <summary>The state of the one-way path from one computer to another.</summary>
     private struct Direction
     {
         public int Cuts;
@@ -49,10 +52,10 @@ internal sealed class Network
     /// <summary>The connection on which the client of each session has last received data.</summary>
     public Dictionary<SessionId, ClientLink> NewestOfSession { get; } = [];
 
-    /// <summary>The connection on which a member has last been asked for each session.</summary>
+    /// <summary>For each session, the connection that most recently delivered a ConnectRequest for it.</summary>
     public Dictionary<SessionId, ClientLink> NewestRequestOfSession { get; } = [];
 
-    /// <summary>The longest time that data was in transit, apart from faults.</summary>
+    /// <summary>The highest network latency seen so far, excluding delays caused by faults.</summary>
     public TimeSpan LongestTransit { get; private set; }
 
     public bool IsCut(int from, int to) => _directions[from * _nodes + to].Cuts > 0;
@@ -134,15 +137,18 @@ internal sealed class Network
         return direction.ClogUntil + direction.Chance.Exponential(plan.Tail);
     }
 
-    /// <summary>Returns true with a probability per million, from the random stream of a direction. False outside the storm.</summary>
+    /// <summary>
+    /// Returns true with probability <paramref name="perMillion"/> / 1,000,000, using the random stream of the path between the given
+    /// nodes. Always false outside the storm phase.
+    /// </summary>
     public bool Happens(int from, int to, int perMillion) =>
         _world.Phase == Phase.Storm && _directions[from * _nodes + to].Chance.Happens(perMillion);
 
-    /// <summary>Returns a time span from the random stream of a direction.</summary>
+    /// <summary>Returns a random duration in the given range, using the random stream of the path between the given nodes.</summary>
     public TimeSpan Between(int from, int to, TimeSpan least, TimeSpan bound) =>
         _directions[from * _nodes + to].Chance.Between(least, bound);
 
-    /// <summary>Cuts a direction. Data already sent still arrives.</summary>
+    /// <summary>Blocks traffic in one direction between the given nodes. Data already in transit still arrives.</summary>
     public void Cut(int from, int to)
     {
         if (_directions[from * _nodes + to].Cuts++ > 0)
@@ -151,7 +157,7 @@ internal sealed class Network
         ForLinks(from, to, static link => link.CutBegan());
     }
 
-    /// <summary>Removes a cut of a direction.</summary>
+    /// <summary>Undoes one call of <c>Cut</c>. Traffic resumes once all overlapping cuts of that direction have been undone.</summary>
     public void Heal(int from, int to)
     {
         ref var cuts = ref _directions[from * _nodes + to].Cuts;
@@ -160,7 +166,7 @@ internal sealed class Network
             ForLinks(from, to, static link => link.CutEnded());
     }
 
-    /// <summary>Holds back all data in a direction until the given time.</summary>
+    /// <summary>Holds back all data sent from node <paramref name="from"/> to node <paramref name="to"/> until the given time.</summary>
     public void Clog(int from, int to, TrueTime until)
     {
         ref var clog = ref _directions[from * _nodes + to].ClogUntil;
@@ -168,7 +174,7 @@ internal sealed class Network
         _world.Counts.Fired(FaultClass.Clog);
     }
 
-    /// <summary>Adds congestion or packet loss to a direction.</summary>
+    /// <summary>Applies the given congestion or packet loss fault to the traffic in one direction between the given nodes.</summary>
     public void SlowDown(int from, int to, Fault fault) => SlowdownOf(from, to, fault.Kind) += fault.Amount;
 
     public void EndSlowdown(int from, int to, Fault fault) => SlowdownOf(from, to, fault.Kind) -= fault.Amount;
@@ -201,14 +207,18 @@ internal sealed class Network
         return arrival + delay;
     }
 
-    /// <summary>Adds a filter that drops or delays a kind of frame in a direction.</summary>
+    /// <summary>
+    /// Starts dropping or delaying the kind of frame that <paramref name="fault"/> names, in one direction between the given nodes.
+    /// </summary>
     public void Filter(int from, int to, Fault fault) => _filters.Add((from, to, fault, _world.Now + fault.Duration));
 
-    /// <summary>Ends a filter of frames.</summary>
+    /// <summary>Removes the frame filter that was added for the given fault.</summary>
     public void Unfilter(int from, int to, Fault fault) =>
         _filters.RemoveAll(filter => (filter.From, filter.To, filter.Fault) == (from, to, fault));
 
-    /// <summary>Returns the drop or hold fault that applies to a frame's kind, and its end time, or null.</summary>
+    /// <summary>
+    /// Returns whether the given frame is to be dropped or held back, and until when. Returns null if no filter matches the frame.
+    /// </summary>
     public (FaultKind How, TrueTime Until)? FilterOf(int from, int to, ReadOnlySpan<byte> frame)
     {
         foreach (var filter in _filters)
@@ -217,7 +227,9 @@ internal sealed class Network
         return null;
     }
 
-    /// <summary>Ends the clogging of a direction. Data that is already delayed still arrives at the originally scheduled time.</summary>
+    /// <summary>
+    /// Stops holding back data in one direction between the given nodes. Data that was already delayed keeps its scheduled arrival time.
+    /// </summary>
     public void Unclog(int from, int to) => _directions[from * _nodes + to].ClogUntil = default;
 
     /// <summary>Returns the link that the first member has to the second.</summary>
@@ -239,7 +251,7 @@ internal sealed class Network
             _clients.Remove(link.Place!);
     }
 
-    /// <summary>Handles the start of a member's server.</summary>
+    /// <summary>Tells the given member's peer links that its server has started, so that they reconnect.</summary>
     public void Began(MemberComputer member)
     {
         for (var other = 0; other < _members; other++)
@@ -247,7 +259,10 @@ internal sealed class Network
                 Between(member.Node, other).Began();
     }
 
-    /// <summary>Handles the end of a member's server. If its computer still has power, the other sides are notified.</summary>
+    /// <summary>
+    /// Tells the given member's peer links and client connections that its server has exited. If the machine still has power, the remote
+    /// ends find out promptly.
+    /// </summary>
     public void Ended(MemberComputer member)
     {
         for (var other = 0; other < _members; other++)

@@ -1,13 +1,13 @@
 namespace Quorate.Simulation.Net;
 
 /// <summary>
-/// The link between two members: a connection that is restored after it breaks, or datagrams. Both servers are notified when the link comes
-/// up or goes down. Frames in transit are then lost.
+/// The link between two members. It is either a TCP-like connection that reconnects after it breaks, or a datagram channel. Both servers
+/// are notified when the link comes up or goes down. Frames in transit are lost when it goes down.
 /// </summary>
 /// <remarks>
-/// The sides are 0 and 1. An epoch is a connection, and events of earlier epochs are ignored. A cut does not break the connection
-/// immediately. Frames sent during the cut wait, and continue if the cut ends before it is detected. <para>The member on side 1 belongs to
-/// <c>other</c> if that is given: a wrong address or disk links two ensembles.</para>
+/// The two ends are sides 0 and 1. Each new connection gets a new epoch number, and events from earlier epochs are ignored. A partition
+/// does not break the connection immediately: frames are queued, and are delivered if the partition heals before it is detected.
+/// If <c>other</c> is not null, the member on side 1 belongs to that second cluster. This models a wrong address or a swapped disk.
 /// </remarks>
 internal sealed class PeerLink(World world, Network network, int a, int b, World? other = null) : IEventTarget, ILink
 {
@@ -18,7 +18,7 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
 
     private readonly int[] _nodes = [a, b];
     private readonly bool[] _up = new bool[2];
-    private readonly uint[] _processNumbers = new uint[2];   // the processes that the connection belongs to
+    private readonly uint[] _processNumbers = new uint[2];   // each side's ProcessNumber when the connection was opened
     private readonly long[] _pending = new long[2];
     private readonly TrueTime[] _lastArrival = new TrueTime[2];
     private readonly Queue<PooledBytes>[] _stalled = [new(), new()];
@@ -79,7 +79,10 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
     /// <summary>Records that a member has processed a frame.</summary>
     public void Processed(int node, int length) => _pending[Side(node)] = Math.Max(0, _pending[Side(node)] - length);
 
-    /// <summary>Handles the start of a server. It opens a connection, and any connection of its predecessor ends soon.</summary>
+    /// <summary>
+    /// Handles the start of a server on either side by reconnecting. If the previous process's connection still appears open, it is first
+    /// broken after a short delay.
+    /// </summary>
     public void Began()
     {
         if (_open)
@@ -89,7 +92,10 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
             Redial();
     }
 
-    /// <summary>Handles the end of a server. If its computer has power, the other member is notified after all frames in transit.</summary>
+    /// <summary>
+    /// Handles the exit of the given member's server. If its machine is powered and reachable, the peer sees the connection close after the
+    /// frames in transit. Otherwise the peer notices only after a timeout.
+    /// </summary>
     public void Ended(MemberComputer member)
     {
         if (!_open)
@@ -158,7 +164,7 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
         }
     }
 
-    /// <summary>Closes the connection on both sides and schedules the next one.</summary>
+    /// <summary>Closes the connection on both sides and schedules a reconnect.</summary>
     private void Break()
     {
         if (!_open)
@@ -220,7 +226,7 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
 
     private void Up(int side)
     {
-        // A server that started while the connection was being opened has not requested it.
+        // If the server exited or restarted while the connection was being opened, the connection belongs to a dead process.
         if (!Member(side).IsUp || Member(side).ProcessNumber != _processNumbers[side])
             return;
         _up[side] = true;
@@ -289,7 +295,9 @@ internal sealed class PeerLink(World world, Network network, int a, int b, World
                 Schedule(to, Buffer(to, frame));
     }
 
-    /// <summary>Schedules a datagram that others may overtake.</summary>
+    /// <summary>
+    /// Schedules a datagram to arrive at the given time, regardless of send order, so that later datagrams may overtake it.
+    /// </summary>
     private void Delay(int to, ReadOnlySpan<byte> frame, TrueTime at)
     {
         _routes[to]?.Left(at);

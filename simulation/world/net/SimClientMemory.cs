@@ -7,15 +7,21 @@ internal sealed class SimClientMemory(MemberComputer member)
     private long _unreadReplies, _unreadRequests;
     private TrueTime _piledUpAt;
 
-    /// <summary>When the host must look at its buffers again.</summary>
+    /// <summary>When the host must next check for clients that are not reading their replies.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
-    /// <summary>When unread replies last took more than a 64th of the budget. Below that share no read may wait for memory.</summary>
+    /// <summary>
+    /// The last time at which unread replies used more than 1/64 of the client memory budget. Below that level, the server must not delay
+    /// read requests for lack of memory.
+    /// </summary>
     public TrueTime RepliesPiledUpAt => AreRepliesPiledUp ? member.World.Now : _piledUpAt;
 
     private bool AreRepliesPiledUp => Measure(queuedBytes: 0).Replies > member.Limits.ClientBytes / 64;
 
-    /// <summary>Adds to the bytes of replies that clients have not read, and of requests that the host has not passed on.</summary>
+    /// <summary>
+    /// Adjusts two byte counts by the given deltas: replies that clients have not yet read, and requests that the host has not yet
+    /// delivered to the server.
+    /// </summary>
     public void Count(long replies, long requests)
     {
         _piledUpAt = RepliesPiledUpAt;
@@ -26,7 +32,9 @@ internal sealed class SimClientMemory(MemberComputer member)
     /// <summary>Returns the buffer sizes to report to the server, including the bytes queued in the scheduler.</summary>
     public HostBuffers Measure(long queuedBytes) => HostBuffers.Rounded(_unreadReplies, 0, _unreadRequests + queuedBytes);
 
-    /// <summary>Closes the clients that make no progress while memory is scarce. Call it at the end of a batch.</summary>
+    /// <summary>
+    /// While memory is scarce, disconnects the clients that have stopped reading their replies. Call this at the end of each batch.
+    /// </summary>
     public void Enforce(Server server, IEnumerable<ClientLink> links, Instant now)
     {
         NextDeadline = Instant.Never;

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Net;
 
-/// <summary>The real admission gate of a member's process, and the thread that accepts connections and runs their steps.</summary>
+/// <summary>
+/// Runs the production <c>AdmissionGate</c> for a simulated member, and models the thread that accepts client connections and performs
+/// their handshakes.
+/// </summary>
 /// <remarks>The thread shares one CPU with the server's batches. While both have work, each runs at half speed.</remarks>
 internal sealed class SimGate(MemberComputer member) : IEventTarget
 {
@@ -35,7 +38,9 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
         return pending;
     }
 
-    /// <summary>Queues work for the thread.</summary>
+    /// <summary>
+    /// Queues a job for the simulated accept thread. It takes <paramref name="work"/> of CPU time, and then calls <paramref name="done"/>.
+    /// </summary>
     public void Run(TimeSpan work, Action done)
     {
         _jobs.Enqueue((work, done));
@@ -43,7 +48,10 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
             BeginJob();
     }
 
-    /// <summary>Shares the processor with a batch that begins now. Returns by how much each delays the other.</summary>
+    /// <summary>
+    /// Models CPU contention with a server batch that starts now. Delays the accept thread's current job by the time that the two overlap,
+    /// and returns that overlap so that the caller can delay the batch too.
+    /// </summary>
     public TimeSpan ShareProcessor(TimeSpan batch)
     {
         if (_jobEndsAt <= World.Now)

@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Net;
 
 /// <summary>
-/// The SASL mechanism of simulated hosts. Each token, except for the two below, authenticates the client, with the token itself as the
-/// identity.
+/// A fake SASL mechanism for simulated hosts. Any token other than <c>First</c> and <c>Wrong</c> authenticates the client, and the token
+/// itself becomes the client's identity.
 /// </summary>
 internal static class SimSasl
 {
-    /// <summary>The token that gets a challenge, and the token that fails.</summary>
+    /// <summary>The two special tokens: <c>First</c> is answered with a challenge, and <c>Wrong</c> fails authentication.</summary>
     public const string First = "", Wrong = "wrong";
 
     /// <summary>Returns the <see cref="SaslStep"/> for a frame, or null if the frame is not a well-formed SASL packet.</summary>

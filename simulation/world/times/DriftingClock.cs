@@ -6,7 +6,10 @@ namespace Quorate.Simulation.Times;
 /// <param name="drift">The drift in parts per million. A positive drift makes the clock fast.</param>
 internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
 {
-    /// <summary>Later deadlines are ignored. No run is so long, and the arithmetic stays within 64 bits.</summary>
+    /// <summary>
+    /// Deadlines further away than this are treated as never. No run lasts that long, and the cap keeps the drift arithmetic from
+    /// overflowing.
+    /// </summary>
     private const long Horizon = 100 * TimeSpan.TicksPerDay;
 
     private const long Million = 1_000_000;
@@ -23,7 +26,7 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     /// <summary>The largest drift so far in either direction, in parts per million.</summary>
     public int LargestDrift { get; private set; } = Math.Abs(drift);
 
-    /// <summary>Reads both clocks at the given true time.</summary>
+    /// <summary>Reads the monotonic clock and the wall clock at the given simulation time.</summary>
     public ClockReading Read(TrueTime now)
     {
         var local = _localBase + Elapsed(now.Ticks - _trueBase);
@@ -31,8 +34,8 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     }
 
     /// <summary>
-    /// Returns the first true time at which the monotonic clock shows the instant or later, or <see cref="TrueTime.Never"/> if that is too
-    /// far away.
+    /// Returns the simulation time at which this monotonic clock reaches <paramref name="instant"/>, or <see cref="TrueTime.Never"/> if
+    /// that is more than 100 days away.
     /// </summary>
     public TrueTime When(Instant instant)
     {
@@ -68,7 +71,9 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
         _wall += (long)by.TotalMilliseconds;
     }
 
-    /// <summary>Returns the latest time that the wall clock has shown so far.</summary>
+    /// <summary>
+    /// Returns the highest time that the wall clock has ever shown. After a backward jump, this is later than its current reading.
+    /// </summary>
     public WallTime LatestWall(TrueTime now) => new(Math.Max(_latestWallBeforeJump, Read(now).Wall.Milliseconds));
 
     private long Elapsed(long span) => span + span * Drift / Million;

@@ -15,7 +15,8 @@ internal sealed class EventQueue
 {
     private readonly record struct Entry(IEventTarget Target, int What, ulong Subject, PooledBytes Bytes);
 
-    // The heap holds only the numbers of slots, so that it moves few bytes and no references.
+    // The heap holds indexes into _slots rather than the entries themselves, so that reordering it copies less data and no object
+    // references.
     private readonly PriorityQueue<int, (long At, ulong Sequence)> _heap = new();
     private readonly List<Entry> _slots = [];
     private readonly Stack<int> _free = new();
@@ -41,7 +42,10 @@ internal sealed class EventQueue
         _heap.Enqueue(slot, (at.Ticks, ++_sequence));
     }
 
-    /// <summary>Processes the next event up to <paramref name="end"/>. If there is none, moves time to the end and returns false.</summary>
+    /// <summary>
+    /// Processes the next event if it is due by <paramref name="end"/>. Otherwise advances the time to <paramref name="end"/> and returns
+    /// false.
+    /// </summary>
     public bool Next(TrueTime end)
     {
         if (!_heap.TryPeek(out var slot, out var order) || order.At > end.Ticks)
