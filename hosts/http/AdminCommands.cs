@@ -10,24 +10,27 @@ internal sealed class AdminCommands(ServerOptions options)
 {
     private const string Stopped = "This ZooKeeper instance is not currently serving requests";
 
-    /// <summary>What a command reads.</summary>
+    /// <summary>The inputs from which a command builds its response.</summary>
     private readonly record struct Source(Server Server, string HostLines, HttpCaller Caller);
 
-    /// <summary>A command.</summary>
-    /// <param name="Names">Its names; the first one is in the list and in the answer.</param>
-    /// <param name="Write">Writes the answer. The caller adds the name and the error.</param>
-    /// <param name="AnswersAlways">Whether it answers on a server that does not serve clients.</param>
+    /// <summary>The definition of an AdminServer command.</summary>
+    /// <param name="Names">The command's canonical name, which the command list and the response show, followed by its aliases.</param>
+    /// <param name="Write">Writes the response's fields, except "command" and "error", which the caller adds.</param>
+    /// <param name="AnswersAlways">Whether the command works even while the server is not serving clients.</param>
     private sealed record Command(string[] Names, Action<Source, Utf8JsonWriter> Write, bool AnswersAlways = false);
 
-    /// <summary>The commands that every caller may run: they show what the metrics show.</summary>
+    /// <summary>The commands that any HTTP caller may run, because they reveal no more than the public metrics do.</summary>
     private static readonly string[] Counters = ["dirs", "is_read_only", "monitor", "ruok", "server_stats", "stats", "watch_summary"];
 
     /// <summary>
-    /// The commands that show the contents of /zookeeper/config. All others require their four-letter word to be whitelisted.
+    /// The commands that reveal the member list, and so require read access to /zookeeper/config. A command that is in neither this list
+    /// nor <c>Counters</c> requires its four-letter word to be whitelisted.
     /// </summary>
     private static readonly string[] Members = ["leader", "voting_view"];
 
-    /// <summary>Commands of ZooKeeper that change something, and what to use instead.</summary>
+    /// <summary>
+    /// The ZooKeeper commands that are rejected because they modify state, each with the alternative that the error suggests.
+    /// </summary>
     private static readonly (string[] Names, string Instead)[] Refused =
     [
         (["connection_stat_reset", "crst"], "the four-letter word crst"),
@@ -60,7 +63,7 @@ internal sealed class AdminCommands(ServerOptions options)
         new(["watches_by_path", "wchp"], (from, json) => Watches(from.Server, json).WriteSessionsByPath("path_to_session_ids")),
     ];
 
-    /// <summary>Makes the list of all commands, with links.</summary>
+    /// <summary>Builds an HTML page with a link to each command.</summary>
     public Page List()
     {
         var text = new StringBuilder("<!DOCTYPE html>\n<title>Commands</title>\n");
@@ -69,9 +72,9 @@ internal sealed class AdminCommands(ServerOptions options)
         return new(StatusCodes.Status200OK, "text/html; charset=utf-8", Encoding.UTF8.GetBytes(text.ToString()));
     }
 
-    /// <summary>Carries out a command. Kernel thread only.</summary>
+    /// <summary>Runs the command with the given name. Must be called on the kernel thread.</summary>
     /// <param name="name">The name of the command.</param>
-    /// <param name="hostLines">The lines of mntr that the kernel does not know.</param>
+    /// <param name="hostLines">Additional mntr lines, for the metrics that the host measures rather than the kernel.</param>
     /// <param name="server">The server.</param>
     /// <param name="caller">The caller.</param>
     public Page Run(string name, string hostLines, Server server, HttpCaller caller)
@@ -86,7 +89,10 @@ internal sealed class AdminCommands(ServerOptions options)
             : NotServing(name);
     }
 
-    /// <summary>Answers a command that is unknown or refused, or that a server without a leader cannot carry out.</summary>
+    /// <summary>
+    /// Builds the error response for a command that cannot run: it is unknown, it would modify state, or the server is not serving
+    /// requests.
+    /// </summary>
     public Page NotServing(string name)
     {
         foreach (var (names, instead) in Refused)
@@ -125,7 +131,7 @@ internal sealed class AdminCommands(ServerOptions options)
                 json.WriteString(key, value);
     }
 
-    /// <summary>Writes the values of mntr, without zk_.</summary>
+    /// <summary>Writes the output of the four-letter word mntr as JSON fields, without the "zk_" prefix.</summary>
     private void Monitor(Source source, Utf8JsonWriter json)
     {
         var text = new Arena();
@@ -135,7 +141,10 @@ internal sealed class AdminCommands(ServerOptions options)
                 Value(json, name, value);
     }
 
-    /// <summary>Writes connections with and without TLS in one list: the server does not distinguish them.</summary>
+    /// <summary>
+    /// Writes all client connections to "connections", and leaves ZooKeeper's "secure_connections" empty, because the kernel does not know
+    /// which connections use TLS.
+    /// </summary>
     private void Connections(Source from, Utf8JsonWriter json, string word)
     {
         var listing = new ListingJson(json, options, from.Server, isShort: word == "stat");
@@ -168,7 +177,8 @@ internal sealed class AdminCommands(ServerOptions options)
     {
         if (server.Admin.Ensemble is not { } ensemble)
         {
-            json.WriteBoolean("is_leader", true);   // ZooKeeper answers with an error: "server is not initialized"
+            // A standalone server reports itself as the leader, whereas ZooKeeper returns the error "server is not initialized".
+            json.WriteBoolean("is_leader", true);
             return;
         }
         var member = server.MemberList?.Members.FirstOrDefault(member => member.Id == ensemble.Leader);
@@ -255,7 +265,7 @@ internal sealed class AdminCommands(ServerOptions options)
         return listing;
     }
 
-    /// <summary>Writes a value as a number if it is one.</summary>
+    /// <summary>Writes the given value as a JSON number if it parses as one, and otherwise as a string.</summary>
     private static void Value(Utf8JsonWriter json, string name, string value)
     {
         const NumberStyles Number = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;

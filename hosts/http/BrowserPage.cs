@@ -1,11 +1,11 @@
 namespace Quorate.Hosts.Http;
 
-/// <summary>The files of the web console. They are part of the program.</summary>
+/// <summary>Serves the web console's static files, which are embedded resources of this assembly.</summary>
 internal static class BrowserPage
 {
     private static readonly string[] Names = typeof(BrowserPage).Assembly.GetManifestResourceNames();
 
-    /// <summary>Returns the file with a path; null if there is none.</summary>
+    /// <summary>Returns the static file for the given URL path, or null if there is none.</summary>
     public static Page? Find(string path) => path switch
     {
         "/" => Read("index.html"),

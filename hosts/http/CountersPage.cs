@@ -2,10 +2,15 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>The numbers for the graphs and budgets of the web console. The metrics show them too, so every caller gets them.</summary>
+/// <summary>
+/// Builds the JSON for the web console's graphs and limit gauges. It needs no access check, because the public metrics expose the same
+/// numbers.
+/// </summary>
 internal static class CountersPage
 {
-    /// <summary>Makes the page, on the kernel thread of a server that has recovered. Times are in milliseconds.</summary>
+    /// <summary>
+    /// Builds the page. Must be called on the kernel thread, after the server has finished recovery. Times are in milliseconds.
+    /// </summary>
     public static Page Make(Server server, HttpCaller caller) => Page.Json(json =>
     {
         var view = server.Admin;

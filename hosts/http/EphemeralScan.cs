@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Http;
 /// <summary>
 /// A scan for ephemeral znodes. Siblings come oldest first, so a truncated list omits waiters rather than the lock holder.
 /// </summary>
-/// <param name="owner">The session whose ephemerals are wanted; null for all that could belong to a lock or an election.</param>
+/// <param name="owner">The session whose ephemeral znodes to list, or null to list all that could be part of a lock or an election.</param>
 /// <param name="seesAll">Whether the caller may read every znode.</param>
 internal sealed class EphemeralScan(SessionId? owner, bool seesAll) : TreeScan("/", seesAll)
 {
@@ -29,7 +29,8 @@ internal sealed class EphemeralScan(SessionId? owner, bool seesAll) : TreeScan("
             json.WriteStartObject();
             json.WriteString("path", path);
             json.WriteString("session", stat.EphemeralOwner.ToString());
-            json.WriteString("token", stat.Czxid.Value.ToString(CultureInfo.InvariantCulture));   // too large for a JavaScript number
+            // Write the fencing token as a string, because a zxid can be too large for a JavaScript number.
+            json.WriteString("token", stat.Czxid.Value.ToString(CultureInfo.InvariantCulture));
             json.WriteNumber("created", stat.Ctime);
             json.WriteBoolean("isInstance", isInstance);
             ZnodePages.WriteData(json, data);
@@ -49,7 +50,7 @@ internal sealed class EphemeralScan(SessionId? owner, bool seesAll) : TreeScan("
         var path = tree.PathOf(slot);
         var data = tree.DataOf(slot, out _);
         var isInstance = RegistryPaths.LooksLikeInstance(tree, slot);
-        // Skip service instances, or a large registry would fill the list and crowd out the locks.
+        // When listing locks, skip service discovery registrations. Otherwise a large registry would fill the list and crowd out the locks.
         var couldBeLock = !isInstance || tree.IsContender(slot) || tree.ChildCountOf(tree.ParentOf(slot)) == 1;
         if (owner is null && !couldBeLock)
             return path.Length + data.Length;

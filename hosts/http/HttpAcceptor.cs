@@ -6,19 +6,24 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// Accepts connections for Kestrel. If too many of them use reserved file descriptors, closes one before accepting the next.
+/// Accepts connections for Kestrel. When the process is almost out of file descriptors, only a few HTTP connections may use the reserved
+/// descriptors, and each further connection evicts an older one.
 /// </summary>
 /// <remarks>
-/// Kestrel's own listener accepts a whole burst first. With no descriptors left, the runtime aborts when it needs a new thread.
+/// Kestrel's own listener would accept a whole burst of connections before any limit applies. That can exhaust the file descriptors, and
+/// the .NET runtime then aborts the next time it starts a thread.
 /// </remarks>
 internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IConnectionListenerFactory, IConnectionListener
 {
-    /// <summary>By default Kestrel reads a megabyte ahead for each caller that sends requests and does not read the pages.</summary>
+    /// <summary>
+    /// Creates connections with a 32 KB read buffer. By default, Kestrel would buffer up to 1 MB for each caller that pipelines requests
+    /// without reading the responses.
+    /// </summary>
     private readonly SocketConnectionContextFactory _connections = new(new() { MaxReadBufferSize = 32 << 10 }, NullLogger.Instance);
 
     /// <summary>
-    /// The latest connections that use reserved file descriptors. Without this allowance, clients could use up all descriptors and make the
-    /// liveness probe fail, which restarts the server.
+    /// The few HTTP connections that are allowed to use the process's reserve of file descriptors. Without this allowance, ZooKeeper
+    /// clients could use up all other descriptors and make the HTTP liveness probe fail, which gets the server restarted.
     /// </summary>
     private readonly FairSlots<Socket> _inReserve =
         new(Math.Max(1, FileDescriptors.Reserve(reservedDescriptors, FileDescriptors.Max ?? 0) / 16));

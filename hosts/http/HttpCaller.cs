@@ -3,16 +3,18 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// The caller of an HTTP port. It has no identity and no TLS. Beyond health and counters, it gets only what it would get from the port for
-/// clients (SECURITY.md#entry-points).
+/// Decides what an HTTP caller may see. Callers are unauthenticated and do not use TLS. Apart from health checks and metrics, they may
+/// therefore see only what they could also read anonymously through the plaintext client port (SECURITY.md#entry-points).
 /// </summary>
 /// <param name="options">The options of the server.</param>
-/// <param name="clients">The address on which the port for clients without TLS listens; null while there is none.</param>
+/// <param name="clients">The listen address of the plaintext client port, or null if that port is not open.</param>
 /// <param name="local">The address of this machine to which the caller has connected.</param>
 internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAddress local)
 {
-    /// <summary>Returns why the caller may not see something; null if it may.</summary>
-    /// <param name="word">The four-letter word that shows it; null if every client can read it.</param>
+    /// <summary>Returns an error message if the caller may not see the requested data, or null if access is allowed.</summary>
+    /// <param name="word">
+    /// The four-letter word that exposes the same data and must therefore be whitelisted, or null if any client can read the data.
+    /// </param>
     public string? Refusal(string? word = null) =>
         options.Settings is { RequiredSchemes.Count: > 0 } or { RequiresVerifiedIdentity: true }
             ? "This server requires authentication, which this port does not support. Use the quorate command."
@@ -22,7 +24,10 @@ internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAd
             ? $"This shows the same data as the four-letter word {word}. To allow both, add {word} to 4lw.commands.whitelist."
         : null;
 
-    /// <summary>Returns why the caller may not see the list of the members; null if it may. Kernel thread only.</summary>
+    /// <summary>
+    /// Returns an error message if the caller may not see the member list, or null if access is allowed. Must be called on the kernel
+    /// thread.
+    /// </summary>
     public string? RefusalOfMembers(Server server)
     {
         if (Refusal() is { } refusal)

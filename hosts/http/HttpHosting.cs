@@ -4,13 +4,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>Adds the HTTP ports for operators, and the export of metrics, to an application that runs a server.</summary>
+/// <summary>Registers the admin and metrics HTTP ports and the OTLP metrics exporter in an application that hosts a server.</summary>
 internal static class HttpHosting
 {
     /// <summary>Adds the ports and the exporter that the options enable. Call this after adding the server.</summary>
     public static void AddHttpPorts(this IServiceCollection services, ServerOptions options)
     {
-        // Each part is added by a method of its own, so that only the libraries of that part are loaded.
+        // The exporter and the ports are registered in separate methods, so that the runtime loads a feature's assemblies only if it is
+        // enabled.
         if (options.Http is { Otlp: not null })
             AddExport(services, options);
         if (options.Http is { Admin: not null } or { Metrics: not null } or { HasDefaultConsole: true })
@@ -24,7 +25,7 @@ internal static class HttpHosting
     {
         services.AddSingleton(provider => new HttpPorts(
             options, provider.GetRequiredService<QuorateServer>(), provider.GetRequiredService<ILogger<HttpPorts>>()));
-        // Before the server in the list, so that the ports close after it.
+        // Hosted services stop in reverse order. Register the HTTP ports first, so that they stay open until the server has stopped.
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static provider => provider.GetRequiredService<HttpPorts>()));
     }
 }

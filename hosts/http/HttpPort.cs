@@ -20,7 +20,10 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     private const string ContentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
         + "img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-    /// <summary>The chunk size for response writes, which Kestrel copies. Pages up to this size are exempt from the memory limit.</summary>
+    /// <summary>
+    /// The chunk size for writing a response, which bounds how much Kestrel copies at a time. Responses up to this size do not count toward
+    /// the memory limit for unread responses.
+    /// </summary>
     private const int WriteBytes = 64 << 10;
 
     private readonly Func<HttpRequest, Task<Page>> _find;
@@ -30,7 +33,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     private readonly FairSlots<ConnectionContext> _slots;
     private readonly RepeatedMessageFilter _logLimiter = new(TimeSpan.FromSeconds(30));
     private readonly long _unreadMax;
-    private long _unread;   // the bytes of the large pages that are being sent
+    private long _unread;   // the total size of the responses larger than WriteBytes that are still being sent
 
     /// <summary>Binds a port.</summary>
     /// <param name="address">The address.</param>
@@ -42,7 +45,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     public HttpPort(ListenAddress address, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log)
     {
         var socket = address.Bind(backlog: 512);
-        socket.NoDelay = true;   // accepted sockets inherit both
+        socket.NoDelay = true;   // accepted sockets inherit NoDelay and SendBufferSize
         socket.SendBufferSize = 4 * WriteBytes;
         _find = find;
         _log = log;
@@ -59,12 +62,12 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 
     public IPEndPoint Endpoint { get; }
 
-    /// <summary>The names besides localhost for which a port on loopback answers.</summary>
+    /// <summary>The Host header values, in addition to localhost, that the port accepts when it is bound to a loopback address.</summary>
     public string?[] HostNames { get; init; } = [];
 
     IPEndPoint IListener.Local => Endpoint;
 
-    /// <summary>Begins to answer.</summary>
+    /// <summary>Starts serving HTTP requests.</summary>
     public Task Run() => _kestrel.StartAsync(this, CancellationToken.None);
 
     /// <summary>Closes the port. Requests that are being answered are completed first.</summary>
@@ -76,18 +79,20 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 
     void IHttpApplication<HttpContext>.DisposeContext(HttpContext context, Exception? exception)
     {
-        // The context owns nothing.
+        // A DefaultHttpContext holds no resources to release.
     }
 
     async Task IHttpApplication<HttpContext>.ProcessRequestAsync(HttpContext context)
     {
-        // Kestrel would go on with the hundreds of requests that a caller has sent before it closed or was evicted.
+        // Close the connection if the caller has disconnected or been evicted. Otherwise Kestrel would go on to process all the requests
+        // that the caller had pipelined, possibly hundreds.
         if (context.RequestAborted.IsCancellationRequested)
         {
             context.Response.Headers.Connection = "close";
             return;
         }
-        // Clients choose how large a page is, and a caller that does not read keeps it in the memory.
+        // Limit the total size of large responses in flight. Their size depends on data that clients control, and each stays in memory for
+        // as long as its caller does not read it.
         var page = await Answer(context.Request);
         var size = page.Body.Length > WriteBytes ? page.Body.Length : 0;
         var unread = Interlocked.Add(ref _unread, size);
@@ -123,8 +128,8 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     }
 
     /// <summary>
-    /// Serves a connection. At the limit, evicts an old connection rather than rejecting the new one, because Kubernetes kills a server
-    /// whose probes fail.
+    /// Serves an HTTP connection. When the connection limit is reached, evicts an old connection rather than rejecting the new one, which
+    /// may be a Kubernetes probe whose failure would get the server killed.
     /// </summary>
     private async Task Serve(ConnectionContext connection, ConnectionDelegate next, Limits limits)
     {
@@ -164,7 +169,9 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         }
     }
 
-    /// <summary>Returns whether a host name means this machine. Clients without a browser may send none.</summary>
+    /// <summary>
+    /// Returns whether the given Host header refers to this machine. An empty one is accepted, because non-browser clients may omit it.
+    /// </summary>
     private bool IsThisMachine(string host) =>
         host.Length == 0 || HostNames.Append("localhost").Contains(host, StringComparer.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));

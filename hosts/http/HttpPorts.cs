@@ -6,19 +6,22 @@ using Microsoft.Extensions.Logging;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// The HTTP ports for operators. They open before the server starts and close after it has stopped, so that they can say at any time what
-/// the server does.
+/// Runs the admin and metrics HTTP ports. They open before the server starts and close after it has stopped, so that they can report its
+/// status during startup and shutdown too.
 /// </summary>
 internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILogger<HttpPorts> log) : IHostedLifecycleService, IDisposable
 {
-    /// <summary>Not ZooKeeper's 8080: the console opens by default, and must not take that port from a developer's own programs.</summary>
+    /// <summary>
+    /// The web console's default port. It differs from ZooKeeper's 8080 because the console is enabled by default, and must not take a port
+    /// that developers often use for their own programs.
+    /// </summary>
     private const int ConsolePort = 2170;
 
     private readonly OperatorPages _pages = new(options, server);
     private readonly ConcurrentQueue<HttpPort> _open = [];
     private readonly List<HttpPort> _defaultConsole = [];
 
-    /// <summary>The open ports: for commands, then for metrics.</summary>
+    /// <summary>The HTTP ports that have been opened, normally the admin port followed by the metrics port.</summary>
     public IReadOnlyList<HttpPort> Open => [.. _open];
 
     /// <summary>The address of the web console; null while it is closed.</summary>
@@ -41,14 +44,14 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
 
     /// <inheritdoc/>
     /// <remarks>
-    /// Before a takeover, the ZooKeeper being followed holds these ports. Afterwards this is the only service, so a port that is still in
-    /// use must not stop it.
+    /// In a takeover, the HTTP ports can be bound only now, because ZooKeeper was using them until the server started. ZooKeeper is gone at
+    /// this point, so a port that is still in use must not stop the server: that would cause an outage.
     /// </remarks>
     public Task StartedAsync(CancellationToken cancellationToken)
     {
         foreach (var (listener, address) in server.HttpListeners.Zip(Addresses))
             listener.Move(address, mayBeSwapped: false);
-        // Last, so that the console cannot take a port that the server needs.
+        // Bind the default web console last, so that it cannot take a port that the server needs.
         if (options.Http!.HasDefaultConsole)
             BindDefaultConsole();
         return Task.WhenAll(_defaultConsole.Select(static port => port.Run()));
@@ -72,7 +75,7 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Binds both loopback addresses, because localhost can mean either.</summary>
+    /// <summary>Binds the web console on both 127.0.0.1 and ::1, because localhost can resolve to either.</summary>
     private void BindDefaultConsole()
     {
         if ((TryBindConsole(IPAddress.Loopback, ConsolePort) ?? TryBindConsole(IPAddress.Loopback, port: 0)) is not { } first)

@@ -2,10 +2,13 @@ using System.Globalization;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>Writes a command's listing as JSON, truncated at the same limits as the four-letter words.</summary>
-/// <param name="json">Receives connections.</param>
+/// <summary>
+/// Writes an admin command's list of connections, sessions or paths as JSON. The list is truncated at the same limits as the output of the
+/// four-letter words.
+/// </summary>
+/// <param name="json">The writer for the output.</param>
 /// <param name="options">The options of the server.</param>
-/// <param name="server">The server. Only paths that all its clients may read are listed.</param>
+/// <param name="server">The server. Only paths that an unauthenticated client may see are listed.</param>
 /// <param name="isShort">Whether only the address and the counters of a connection are wanted.</param>
 internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Server server, bool isShort = false) : IAdminListing
 {
@@ -62,14 +65,17 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
 
     public void LeaveOut(int count) => _isCut |= count > 0;
 
-    /// <summary>Writes the truncation flag after an incomplete list.</summary>
+    /// <summary>If the list with the given name was truncated, writes a field <c>{name}_truncated</c> with the value true.</summary>
     public void WriteCut(string name)
     {
         if (_isCut)
             json.WriteBoolean($"{name}_truncated", true);
     }
 
-    /// <summary>Writes the ids of the sessions for each expiry time, in milliseconds of the clock that the connections show too.</summary>
+    /// <summary>
+    /// Writes the session ids, grouped by expiry time. Times are milliseconds on the server's monotonic clock, like a connection's
+    /// last_response_time.
+    /// </summary>
     public void WriteSessionsByDeadline(string name) => WriteGroups(
         name, _sessions.GroupBy(static item => item.Deadline.Ticks / TimeSpan.TicksPerMillisecond, static item => item.Session),
         WriteSession);
@@ -80,7 +86,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
     public void WriteSessionsByPath(string name) =>
         WriteGroups(name, _paths.GroupBy(static item => item.Text, static item => item.Session), WriteSession);
 
-    /// <summary>Formats a zxid or a session id. As a JSON number it would be rounded by readers that use doubles.</summary>
+    /// <summary>Formats a zxid or a session id as a string. As a JSON number, it would be rounded by parsers that use doubles.</summary>
     public static string Text(long id) => id.ToString(CultureInfo.InvariantCulture);
 
     private void WriteSession(long id) => json.WriteStringValue(Text(id));

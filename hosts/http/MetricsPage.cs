@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// The metrics in the text format of Prometheus. They have the names of ZooKeeper's PrometheusMetricsProvider, so that dashboards and
-/// alerts for ZooKeeper work; what ZooKeeper does not have begins with quorate_, process_ or dotnet_.
+/// Builds the /metrics page in the Prometheus text format. Metric names match those of ZooKeeper's PrometheusMetricsProvider, so that
+/// existing dashboards and alerts keep working. Metrics that ZooKeeper lacks begin with quorate_, process_ or dotnet_.
 /// </summary>
 internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
 {
@@ -14,29 +14,31 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
 
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(1);
 
-    // A disk that hangs must block one thread of its own, and none of those that serve HTTP and TLS.
+    // Query the free disk space on a dedicated thread, so that a hung disk cannot block the thread pool that serves HTTP and TLS.
     private readonly CachedLookup<long[]> _space = new(() => HostConnector.OnOwnThread(() => SpaceOf(options)), DiskTimeout);
 
-    /// <summary>The state of a server that has read its data.</summary>
+    /// <summary>The server state that the metrics page shows, captured after the server has loaded its data.</summary>
     /// <param name="IsServing">Whether it serves clients.</param>
     /// <param name="Mode">Its role.</param>
-    /// <param name="Leader">The leader that it knows; null in an ensemble of one.</param>
+    /// <param name="Leader">The leader as far as this server knows, or null for a standalone server.</param>
     /// <param name="DiskBytes">The size of its files.</param>
-    /// <param name="Values">The values of all metrics, in the order of the table.</param>
+    /// <param name="Values">The values of all metrics, in the order of <c>Metrics.All</c>.</param>
     /// <param name="Unconnected">The number of members with which it has no link.</param>
     public sealed record State(
         bool IsServing, string Mode, ServerId? Leader, (long Snapshots, long Journal) DiskBytes, IReadOnlyList<MetricValue?> Values,
         int Unconnected);
 
-    /// <summary>Reads the state; null until the server has read its data. Kernel thread only.</summary>
+    /// <summary>
+    /// Captures the given server's metrics, or returns null if it is still loading its data. Must be called on the kernel thread.
+    /// </summary>
     public static State? Read(Server server) => server.ReadMetrics() is { Count: > 0 } values
         ? new(
             server is { State: ServerState.Serving, ServesReads: true }, server.Admin.Mode, server.Admin.Ensemble?.Leader,
             server.Admin.DiskBytes, values, server.ReportEnsemble().Members.Count(static member => !member.IsConnected))
         : null;
 
-    /// <summary>Makes the page.</summary>
-    /// <param name="state">The state; null if the server has not read its data yet, or has ended.</param>
+    /// <summary>Builds the /metrics page.</summary>
+    /// <param name="state">The server's metrics, or null if the server is still loading its data or has stopped.</param>
     public async Task<Page> Make(State? state)
     {
         var text = new PrometheusText();
@@ -116,7 +118,7 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
         }
     }
 
-    /// <summary>Writes the values of the process, with the names that other exporters use too.</summary>
+    /// <summary>Writes the process metrics (file descriptors, CPU, memory and GC) under their conventional Prometheus names.</summary>
     private static void WriteProcess(PrometheusText text)
     {
         const string Open = "Open file descriptors.", Limit = "Maximum number of open file descriptors (ulimit -n).";
@@ -139,7 +141,10 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
             GC.GetTotalPauseDuration().TotalSeconds);
     }
 
-    /// <summary>Returns the free space and the size of the fuller disk; empty if the OS does not report them.</summary>
+    /// <summary>
+    /// Returns [free bytes, total bytes] for the journal disk or the snapshot disk, whichever is fuller. Returns an empty array if the OS
+    /// does not report them.
+    /// </summary>
     private static long[] SpaceOf(ServerOptions options) => DiskErrors.ReadOr<long[]>([], () =>
     {
         var drive = ((string[])[options.DataLogDir ?? options.DataDir, options.DataDir])

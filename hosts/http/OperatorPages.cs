@@ -4,11 +4,14 @@ using Quorate.Kernel.Scans;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>The pages for operators, by path.</summary>
+/// <summary>Routes HTTP requests by URL path to the health checks, metrics, admin commands and web console.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores have no wait handle, so there is nothing to free.")]
 internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 {
-    /// <summary>Omits the detailed reason, which contains file names, because anyone can read the health endpoints.</summary>
+    /// <summary>
+    /// The readiness error for a server that is not a cluster member. It omits the detailed reason, which contains file names, because
+    /// anyone can read the health endpoints.
+    /// </summary>
     private const string NotAMember = "The server is not a member of the cluster. Run quorate status for next steps.";
     private const string Failed = "The server has failed. See its log for the cause.";
 
@@ -22,11 +25,13 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     private readonly AdminCommands _commands = new(options);
     private readonly ZnodePages _znodes = new(options);
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly SemaphoreSlim _scanTurn = new(1);   // a scan takes long, and must not make other pages wait
+    private readonly SemaphoreSlim _scanTurn = new(1);   // Scans are slow, so they have their own semaphore and do not delay other pages.
 
     /// <summary>Returns the page for a request.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="hasCommands">Whether the port has the commands, and not only metrics and health.</param>
+    /// <param name="hasCommands">
+    /// Whether the port also serves the admin commands and the web console, not only metrics and health checks.
+    /// </param>
     public async Task<Page> Find(HttpRequest request, bool hasCommands)
     {
         var path = request.Path.Value ?? "";
@@ -39,7 +44,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             case "/readyz":
                 return await Ask(Readiness, ended => ended ? Ended() : Unavailable("The server is starting."));
         }
-        // These commands show no more than the pages above, and monitors may use any host name.
+        // Exempt ruok and mntr from the Host header check. They reveal no more than /metrics and the health checks do, and monitoring
+        // systems may reach the server under any host name.
         var isMonitoring = _monitoringPaths.Contains(path);
         if (hasCommands && !isMonitoring && !IsOwnName(request.Host.Host))
             return Page.Text(
@@ -76,13 +82,16 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         return new(options, server.PlainClients, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local);
     }
 
-    /// <summary>Returns whether a host name is safe from DNS rebinding, because no other website can own it.</summary>
+    /// <summary>
+    /// Returns whether the given Host header is safe from DNS rebinding: it is an IP address, a name without a dot, or one of this server's
+    /// configured names. An attacker's website cannot have such a name.
+    /// </summary>
     private bool IsOwnName(string host) =>
         !host.Contains('.', StringComparison.Ordinal) || IPAddress.TryParse(host, out _)
         || options.Http!.HostNames.Append(options.Http.Admin?.Host).Append(options.Peers?.Listen.Host)
             .Contains(host, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Returns the data for the web console; null for any other path.</summary>
+    /// <summary>Handles the web console's /api/ endpoints. Returns null if the given path is not one of them.</summary>
     private async Task<Page?> FindData(string path, IQueryCollection query, HttpCaller caller, CancellationToken gone)
     {
         const string Znode = "/api/znode/";
@@ -159,8 +168,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         InTurn(_turn, () => Ask(read, without), gone);
 
     /// <summary>
-    /// Builds potentially large pages one at a time, so that health and status requests wait for at most one. Skips the page if its client
-    /// disconnects while queued.
+    /// Builds potentially large pages one at a time, so that a health or status request never waits behind several of them on the kernel
+    /// thread. Skips the page if its client disconnects while queued.
     /// </summary>
     private static async Task<Page> InTurn(SemaphoreSlim turns, Func<Task<Page>> make, CancellationToken gone)
     {
@@ -178,9 +187,12 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         }
     }
 
-    /// <summary>Reads the state of the server on the thread of the kernel.</summary>
-    /// <param name="read">Reads the state.</param>
-    /// <param name="without">Returns the answer for a server that has not started yet, or has ended (true).</param>
+    /// <summary>Runs a query against the server on the kernel thread.</summary>
+    /// <param name="read">The query.</param>
+    /// <param name="without">
+    /// Produces the result if the server is not running. Its argument is true if the server has stopped, and false if it has not started
+    /// yet.
+    /// </param>
     private async Task<T> Ask<T>(Func<Server, T> read, Func<bool, T> without)
     {
         if (server.Queries is not { } queries)
@@ -195,7 +207,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         }
     }
 
-    /// <summary>Says whether clients can use the server, and if not, why.</summary>
+    /// <summary>Builds the /readyz response: status 200 if clients can use the server, and otherwise 503 with the reason.</summary>
     private Page Readiness(Server state) => state.State switch
     {
         ServerState.Serving when state.IsJoiner => Unavailable(NotAMember),

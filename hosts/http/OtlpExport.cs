@@ -10,14 +10,14 @@ using OpenTelemetry.Resources;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// Sends the metrics of the .NET meter Quorate to a collector, by OTLP. The usual variables of OpenTelemetry set the interval, the headers
-/// and the attributes.
+/// Exports the metrics of the .NET meter "Quorate" to an OpenTelemetry collector over OTLP. The standard OTEL_* environment variables set
+/// the export interval, the headers and the resource attributes.
 /// </summary>
 internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDisposable
 {
     private const string Prefix = "OTEL_EXPORTER_OTLP_";
 
-    /// <summary>The longest wait for the collector when the server stops.</summary>
+    /// <summary>How long to wait for the final export of metrics when the server stops.</summary>
     private const int FlushMilliseconds = 1000;
 
     private readonly SslClientAuthenticationOptions _tls = ReadCertificates();
@@ -35,7 +35,7 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
         return Task.CompletedTask;
     }
 
-    /// <summary>Sends the last values.</summary>
+    /// <summary>Exports the metrics one last time before the server stops.</summary>
     public Task StopAsync(CancellationToken cancellationToken) =>
         Task.Run(() => _provider?.ForceFlush(FlushMilliseconds), cancellationToken);
 
@@ -46,7 +46,8 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
         var isGrpc = Variable("PROTOCOL") == "grpc";
         exporter.Protocol = isGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
         exporter.Endpoint = isGrpc ? collector : new($"{collector.ToString().TrimEnd('/')}/v1/metrics");
-        // The exporter's own client waits for DNS and for missing certificates on the thread pool, which serves sockets.
+        // Use a custom HttpClient. The exporter's default client blocks thread pool threads on DNS lookups and certificate downloads, which
+        // would delay the server's socket I/O.
         exporter.HttpClientFactory = () => new(new SocketsHttpHandler { ConnectCallback = HostConnector.Connect, SslOptions = _tls })
         { Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds) };
     }

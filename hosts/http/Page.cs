@@ -3,13 +3,13 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>An answer over HTTP.</summary>
+/// <summary>An HTTP response.</summary>
 /// <param name="Status">The status code.</param>
 /// <param name="Type">The content type.</param>
 /// <param name="Body">The content.</param>
 internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
 {
-    /// <summary>The content security policy, or null for that of the port.</summary>
+    /// <summary>The Content-Security-Policy header for this response, or null to use the default of <c>HttpPort</c>.</summary>
     public string? ContentPolicy { get; init; }
 
     /// <summary>Creates a page of plain text with the status 200.</summary>
@@ -18,7 +18,9 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
     public static Page Text(int status, string text) =>
         new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(PrintableText.Escape(text, keepsLines: true) + "\n"));
 
-    /// <summary>Creates a page from the content of a file, and closes the stream. The name gives the content type.</summary>
+    /// <summary>
+    /// Creates a page from a file's content, and closes the stream. The extension of <paramref name="name"/> determines the content type.
+    /// </summary>
     public static Page OfFile(string name, Stream content)
     {
         using var bytes = new MemoryStream();
@@ -51,6 +53,7 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
             members(json);
             json.WriteEndObject();
         }
-        return new(status, "application/json", body.WrittenSpan.ToArray());   // the buffer can be several times as large
+        // Copy the JSON, so that the page does not retain the writer's buffer, which can be several times as large.
+        return new(status, "application/json", body.WrittenSpan.ToArray());
     }
 }

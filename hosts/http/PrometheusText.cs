@@ -9,14 +9,14 @@ internal sealed class PrometheusText
 
     public byte[] ToBytes() => Encoding.UTF8.GetBytes(_text.ToString());
 
-    /// <summary>Writes a number that grows and shrinks.</summary>
+    /// <summary>Writes a gauge: a metric whose value can go up and down.</summary>
     public void Gauge(string name, string help, double value, params ReadOnlySpan<(string Name, string Value)> labels)
     {
         Family(name, help, "gauge");
         Sample(name, value, labels);
     }
 
-    /// <summary>Writes a number that only grows.</summary>
+    /// <summary>Writes a counter: a metric whose value only increases.</summary>
     public void Counter(string name, string help, double value)
     {
         Family(name, help, "counter");

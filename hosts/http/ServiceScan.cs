@@ -6,15 +6,20 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>A scan that counts the instances of each service. It decodes them with the code of the .NET client.</summary>
-/// <remarks>The kernel thread only copies znodes. <see cref="Decode"/> must follow each portion, on another thread.</remarks>
+/// <summary>A tree scan that counts the registered instances of each service. It parses them with the .NET client's decoder.</summary>
+/// <remarks>
+/// The scan runs on the kernel thread in short portions, and only copies znodes there. After each portion, call <see cref="Decode"/> on
+/// another thread to parse the copies.
+/// </remarks>
 /// <param name="only">The path of a single service to list with its instances; null to list all services without instances.</param>
 /// <param name="seesAll">Whether the caller may read every znode.</param>
 internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ?? "/", seesAll)
 {
     public const int ServicesMax = 5000, InstancesMax = 2000;
 
-    /// <summary>The largest znode that is decoded. Parsed JSON takes many times its size.</summary>
+    /// <summary>
+    /// The size limit for a znode to be decoded. Larger ones are skipped, because parsing JSON takes many times its size in memory.
+    /// </summary>
     private const int EntryBytesMax = 16 << 10;
 
     private readonly byte[] _only = Encoding.UTF8.GetBytes(only ?? "");
@@ -24,7 +29,10 @@ internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ??
     private int _bytes;
     private bool _isComplete = true;
 
-    /// <summary>Counts the znodes that the last portion has copied, and drops the copies.</summary>
+    /// <summary>
+    /// Parses the znodes that the scan has copied since the last call, adds them to their services' instance counts, and discards the
+    /// copies.
+    /// </summary>
     public void Decode()
     {
         foreach (var entry in _copied)
@@ -160,7 +168,9 @@ internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ??
         /// <summary>The number of instances with each <see cref="ServiceStatus"/>.</summary>
         public int[] Counts { get; } = new int[Enum.GetValues<ServiceStatus>().Length];
 
-        /// <summary>The number of children of its znode. Those that were not decoded count as unknown.</summary>
+        /// <summary>
+        /// The number of children of the service's znode. Children that were not decoded are reported as instances with unknown status.
+        /// </summary>
         public int? Children { get; set; }
     }
 }

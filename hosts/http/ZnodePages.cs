@@ -5,8 +5,9 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// A znode and the status as JSON, for the web console. There is no sign-in, so only what every client may read is shown. A znode is read
-/// on the thread of the kernel, so the amount is limited.
+/// Builds the web console's JSON for a single znode and for the cluster status. The console has no login, so it shows only what an
+/// unauthenticated client may read. Znodes are read on the kernel thread, so the data size and the number of children are capped to avoid
+/// stalling the server.
 /// </summary>
 internal sealed class ZnodePages(ServerOptions options)
 {
@@ -14,7 +15,8 @@ internal sealed class ZnodePages(ServerOptions options)
     private const int DataBytesMax = 64 << 10;
 
     /// <summary>
-    /// The byte limit for the names, paths and data in a list. A name can be a megabyte long, and six times that when JSON-escaped.
+    /// The maximum total size of the names, paths and data in one listing. Limiting the number of items is not enough: a single name can be
+    /// a megabyte long, and six times that when JSON-escaped.
     /// </summary>
     public const int ListBytesMax = 1 << 20;
 
@@ -63,7 +65,7 @@ internal sealed class ZnodePages(ServerOptions options)
         });
     }
 
-    /// <summary>Returns the state of the ensemble with its latest leaders.</summary>
+    /// <summary>Returns the cluster status and the recent leader history, newest first, as JSON.</summary>
     public static Page Status(ServerStatus status, IReadOnlyList<LeaderRecord> leaders) => Page.Json(json =>
     {
         json.WritePropertyName("status");
@@ -84,7 +86,7 @@ internal sealed class ZnodePages(ServerOptions options)
     public static ReadOnlySpan<byte> Beginning(ReadOnlySpan<byte> data, int max)
     {
         var part = data[..Math.Min(data.Length, max)];
-        // The cut may have split the last character.
+        // If the truncation split a UTF-8 character, back up to that character's start.
         while (part.Length < data.Length && part.Length > 0 && (data[part.Length] & 0xC0) == 0x80)
             part = part[..^1];
         return part;
@@ -115,7 +117,9 @@ internal sealed class ZnodePages(ServerOptions options)
         json.WriteEndObject();
     }
 
-    /// <summary>Returns the id of an entry, without the hash of a password.</summary>
+    /// <summary>
+    /// Returns the id of the given ACL entry. For the digest scheme, returns only the user name and omits the password hash.
+    /// </summary>
     private static string IdOf(in AclEntry entry)
     {
         var id = Text(entry.Id);

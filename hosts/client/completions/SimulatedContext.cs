@@ -3,7 +3,8 @@ namespace Quorate;
 /// <summary>The synchronization context of a simulation, whose code must stay on the simulator's thread.</summary>
 /// <remarks>
 /// Outside a simulation, the client never resumes on its caller's context or task scheduler, whose thread may be blocked waiting for the
-/// reply, or may have exited. Every await in the client is therefore configured with <see cref="IsSimulated"/>.
+/// reply, or may have exited. In client code that is shared with the simulator, every await is therefore configured with
+/// <see cref="IsSimulated"/>.
 /// </remarks>
 internal abstract class SimulatedContext : SynchronizationContext
 {

@@ -2,7 +2,10 @@ using System.Security.Cryptography;
 
 namespace Aspire.Hosting;
 
-/// <summary>A cluster's temporary directory, which only its owner can read. It is deleted with the app host's services.</summary>
+/// <summary>
+/// The temporary directory for a cluster's data and peer secret, readable only by the current user. It is deleted when the app host
+/// disposes its service provider.
+/// </summary>
 internal sealed class EnsembleFolder : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-aspire-");
@@ -34,7 +37,7 @@ internal sealed class EnsembleFolder : IDisposable
         }
         catch (IOException)
         {
-            // A member is still stopping. That must not fail the app host.
+            // A member that is still stopping may be using its files. A failed cleanup must not crash the app host.
         }
     }
 }

@@ -20,7 +20,8 @@ internal sealed class EnsembleStatus(QuorateResource ensemble) : IHealthCheck
     /// <summary>Updates the cluster resource whenever a member's state changes, until the app host stops.</summary>
     public async Task FollowMembers(InitializeResourceEvent host, CancellationToken cancellationToken)
     {
-        // Waits until the members have their ports. Aspire raises ConnectionStringAvailableEvent only for resources that it starts.
+        // Wait until the members' ports are allocated, then publish ConnectionStringAvailableEvent manually. Aspire raises it only for
+        // resources that it starts itself, and the cluster resource is not one of them.
         await ensemble.ConnectionStringExpression.GetValueAsync(cancellationToken);
         await host.Eventing.PublishAsync(new ConnectionStringAvailableEvent(ensemble, host.Services), cancellationToken);
         var members = ensemble.Members.ToDictionary(static member => member, static CustomResourceSnapshot? (_) => null);
@@ -31,7 +32,8 @@ internal sealed class EnsembleStatus(QuorateResource ensemble) : IHealthCheck
             members[changed] = change.Snapshot;
             _ready = members.Values.Count(static member => member?.HealthStatus == HealthStatus.Healthy);
             var running = ensemble.Members.FirstOrDefault(member => members[member]?.State?.Text == KnownResourceStates.Running);
-            // A terminal state fails the resources that wait for the cluster, which is intended if, for example, quorate is not installed.
+            // If all members have exited, for example because quorate is not installed, give the cluster a terminal state too. Resources
+            // that wait for the cluster then fail instead of waiting forever.
             var hasEnded = members.Values.All(static member => KnownResourceStates.TerminalStates.Contains(member?.State?.Text));
             await host.Notifications.PublishUpdateAsync(ensemble, snapshot => snapshot with
             {

@@ -77,14 +77,15 @@ public static class QuorateResourceBuilder
     {
         var folder = context.ExecutionContext.Services.GetRequiredKeyedService<EnsembleFolder>(ensemble.Name);
         context.EnvironmentVariables["QUORATE_DATA_DIR"] = folder.CreateDataDir(ownIndex + 1);
-        // A secret needs TLS, which is tested only on Linux. The members listen only on loopback.
+        // Use a peer secret only on Linux, because it requires TLS between the members, which is tested only there. Going without it
+        // elsewhere is acceptable, since the members listen only on loopback.
         if (OperatingSystem.IsLinux())
             context.EnvironmentVariables["QUORATE_PEER_SECRET_FILE"] = folder.SecretFile;
         foreach (var (index, member) in ensemble.Members.Index())
         {
             var peer = member.GetEndpoint(PeerEndpoint).Property(EndpointProperty.Port);
             var client = member.GetEndpoint(ClientEndpoint).Property(EndpointProperty.Port);
-            // A server line must have an election port, which is never opened.
+            // ZooKeeper's server.N syntax requires an election port. Quorate never opens that port, so a placeholder is enough.
             var election = (index + 1).ToString(CultureInfo.InvariantCulture);
             context.EnvironmentVariables[$"QUORATE_SERVER_{index + 1}"] =
                 ReferenceExpression.Create($"{Loopback}:{peer}:{election};{Loopback}:{client}");

@@ -8,7 +8,8 @@ internal static partial class ConnectionLog
         var last = SessionState.Connecting;
         connection.StateChanged += state =>
         {
-            if (Interlocked.Exchange(ref last, state) != state)   // both a new session and its connection can report the first state
+            // Log only actual changes. A new session's first state can be reported twice: by the session and by the QuorateConnection.
+            if (Interlocked.Exchange(ref last, state) != state)
                 LogState(logger, state, connection.Current);
         };
         connection.AttemptFailed += problem => Failed(logger, problem.Message);
@@ -30,7 +31,7 @@ internal static partial class ConnectionLog
         }
         catch (Exception)
         {
-            // The log itself has failed.
+            // The logger itself threw, so there is nowhere left to report the error.
         }
     }
 

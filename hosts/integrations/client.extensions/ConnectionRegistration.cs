@@ -6,8 +6,8 @@ using OpenTelemetry.Trace;
 namespace Quorate;
 
 /// <summary>
-/// Registers a connection's services for dependency injection. They read the options when they are resolved, so a test can still change the
-/// settings.
+/// Registers a connection's services for dependency injection. The services read their options when they are resolved rather than now, so a
+/// test can still override the configuration after registration.
 /// </summary>
 /// <param name="Key">The key of the services and the name of their options; null for the default connection.</param>
 internal sealed record ConnectionRegistration(string? Key)

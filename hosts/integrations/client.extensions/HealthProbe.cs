@@ -5,12 +5,12 @@ namespace Quorate;
 /// <summary>Runs the application health checks that a service registration or a leader service depends on.</summary>
 internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckRegistration, bool> isIncluded, TimeProvider time)
 {
-    /// <summary>The tag of the checks that this package adds.</summary>
+    /// <summary>The tag of the health checks that this package registers, which distinguishes them from the application's own.</summary>
     public const string QuorateTag = "quorate";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Returns the probe of a single check.</summary>
+    /// <summary>Returns a probe that runs only the health check with the given name.</summary>
     /// <exception cref="InvalidOperationException">The application has no check with this name.</exception>
     public static HealthProbe Named(string name, IServiceProvider services, TimeProvider time)
     {
@@ -21,8 +21,8 @@ internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckReg
     }
 
     /// <summary>
-    /// Returns the probe of the checks with the tag <c>ready</c>, or of all if none has it. Quorate's own checks are left out: an instance
-    /// that cannot reach the cluster can still answer calls.
+    /// Returns a probe that runs the application's health checks tagged <c>ready</c>, or all of them if none has that tag. Quorate's own
+    /// health checks are excluded, because an instance that cannot reach the cluster can still serve its callers.
     /// </summary>
     public static HealthProbe Readiness(IServiceProvider services)
     {
@@ -33,14 +33,15 @@ internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckReg
         return new(services.GetRequiredService<HealthCheckService>(), own.Contains, TimeProvider.System);
     }
 
-    /// <summary>Runs the checks. Returns why they fail; null if they are healthy or degraded.</summary>
+    /// <summary>Runs the health checks. Returns a description of the first failure, or null if all are healthy or degraded.</summary>
     public async Task<string?> FaultAsync(CancellationToken cancellationToken)
     {
         using var late = new CancellationTokenSource(Timeout, time);
         using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            // A check may block its thread, or ignore its token.
+            // Use Task.Run and WaitAsync so that the timeout applies even if a health check blocks its thread or ignores its cancellation
+            // token.
             var token = givenUp.Token;
             var report = await Task.Run(() => health.CheckHealthAsync(isIncluded, token), token).WaitAsync(token).ConfigureAwait(false);
             return report.Entries.Where(static entry => entry.Value.Status == HealthStatus.Unhealthy)

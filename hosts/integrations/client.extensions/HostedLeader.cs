@@ -2,7 +2,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Quorate;
 
-/// <summary>The hosted service that runs an <see cref="ILeaderService"/>, in a new scope for each leadership, and its health.</summary>
+/// <summary>
+/// The hosted service that joins an election and runs an <see cref="ILeaderService"/>, in a new DI scope, whenever this instance is the
+/// leader. It also serves as that service's health check.
+/// </summary>
 internal sealed partial class HostedLeader(
     string service, Func<IServiceProvider, ILeaderService> resolve, LeaderElection election, HealthProbe? probe, TimeSpan probePeriod,
     TimeProvider time, IServiceProvider services, ILogger<LeaderElection> logger) : BackgroundService, IHealthCheck
@@ -18,7 +21,10 @@ internal sealed partial class HostedLeader(
     /// <summary>Whether the service is a scheduled job, which waits for the host to start.</summary>
     public bool IsJob { get; init; }
 
-    /// <summary>A job needs no pause, because its schedule and its backoff already decide when it hands over.</summary>
+    /// <summary>
+    /// The delay before rejoining the election after handing over leadership. A scheduled job needs none, because its schedule and retry
+    /// backoff already limit how often it hands over.
+    /// </summary>
     private TimeSpan HandoverPause => IsJob ? TimeSpan.Zero : LeaderBackoff.FirstPause;
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
@@ -35,8 +41,8 @@ internal sealed partial class HostedLeader(
             return HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate.");
         var count = last.Backoff.Failures;
         var cause = last.Problem?.Message ?? "It returned before its cancellation token was cancelled.";
-        // Report Degraded, not Unhealthy: each instance usually fails the same way once it leads, and a load balancer would remove them
-        // all.
+        // Report Degraded, not Unhealthy. Every instance usually hits the same failure when it becomes the leader, so Unhealthy would make
+        // a load balancer remove all instances.
         return HealthCheckResult.Degraded($"{service} failed as the leader of {election.Path} ({count} in a row): {cause}", last.Problem);
     }
 
@@ -77,7 +83,8 @@ internal sealed partial class HostedLeader(
     }
 
     /// <summary>
-    /// Records a failure, and waits before the candidate rejoins. A null exception means that the service returned early.
+    /// Records and logs a failure of the service, then waits before rejoining the election. A null <paramref name="problem"/> means that
+    /// the service returned before it was cancelled.
     /// </summary>
     private async Task BackOff(Exception? problem, CancellationToken stopping)
     {

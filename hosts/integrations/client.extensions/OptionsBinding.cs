@@ -4,15 +4,18 @@ using System.Net.Security;
 namespace Quorate;
 
 /// <summary>
-/// Binds <see cref="QuorateOptions"/> to configuration. The framework's binder would leave out certificates without an
-/// error, and its generated form does not compile for these options.
+/// Binds <see cref="QuorateOptions"/> to configuration by hand. The framework's reflection-based binder would silently ignore the
+/// certificate settings, and its source-generated binder does not compile for this options type.
 /// </summary>
 internal static class OptionsBinding
 {
     public const string Section = "QuorateClient";
     public const string DefaultConnectionName = "quorate";
 
-    /// <summary>Reads the settings of all connections, then those of the named connection, then its connection string.</summary>
+    /// <summary>
+    /// Reads the options from <c>QuorateClient</c>, then <c>QuorateClient:NAME</c>, then <c>ConnectionStrings:NAME</c>, where NAME is
+    /// <paramref name="connectionName"/>. Later values override earlier ones.
+    /// </summary>
     /// <exception cref="InvalidOperationException">A setting cannot be converted. The message names it.</exception>
     public static void Bind(QuorateOptions options, IConfiguration? settings, string connectionName)
     {
@@ -77,14 +80,17 @@ internal static class OptionsBinding
     private static T Read<T>(IConfigurationSection section, string key, T current) where T : IParsable<T> =>
         Read(section, key, current, static text => T.Parse(text, CultureInfo.InvariantCulture));
 
-    /// <summary>Returns a setting; <paramref name="current"/> if it is missing or empty.</summary>
+    /// <summary>Parses the setting with the given key, or returns <paramref name="current"/> if it is missing or empty.</summary>
     private static T Read<T>(IConfigurationSection section, string key, T current, Func<string, T> parse)
     {
         var setting = section.GetSection(key);
         return setting.Value is { Length: > 0 } text ? Convert(setting, () => parse(text)) : current;
     }
 
-    /// <summary>Returns a path. An empty setting means none, so that an environment variable can undo a setting in a file.</summary>
+    /// <summary>
+    /// Reads a file system path setting. An empty string yields null, so that an environment variable can unset a path that a configuration
+    /// file has set.
+    /// </summary>
     private static string? ReadPath(IConfigurationSection section, string key, string? current) => section[key] switch
     {
         null => current,
@@ -92,11 +98,17 @@ internal static class OptionsBinding
         var path => path,
     };
 
-    /// <summary>Returns the ACL; null if it is not set. An empty setting is an error, because it must not leave znodes open.</summary>
+    /// <summary>
+    /// Parses an ACL setting, or returns null if it is absent. An empty value is an error, because ignoring it would silently leave new
+    /// znodes accessible to everyone.
+    /// </summary>
     private static AclRule[]? ReadAcl(IConfigurationSection setting) =>
         setting.Exists() ? Convert(setting, () => AclText.Parse(Items(setting))) : null;
 
-    /// <summary>Returns the TLS options for the PEM files; null if none is set. A setting that is not understood is an error.</summary>
+    /// <summary>
+    /// Builds TLS options from the configured PEM files, or returns null if no file is configured. An unknown key in the Tls section is an
+    /// error.
+    /// </summary>
     private static SslClientAuthenticationOptions? ReadTls(IConfigurationSection common, IConfigurationSection named)
     {
         string[] keys = ["CaFile", "CertificateFile", "KeyFile"];
@@ -115,7 +127,10 @@ internal static class OptionsBinding
         };
     }
 
-    /// <summary>Returns a single value, or the values of an array. Sources that use different forms do not override each other.</summary>
+    /// <summary>
+    /// Reads a setting that is either a single value or an array. Throws if it is both, which happens when two configuration sources use
+    /// different forms, because neither then overrides the other.
+    /// </summary>
     private static string[] Items(IConfigurationSection setting)
     {
         string[] items = [.. setting.GetChildren().Select(static item => item.Value ?? "")];

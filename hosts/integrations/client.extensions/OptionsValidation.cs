@@ -1,6 +1,8 @@
 namespace Quorate;
 
-/// <summary>Validates the options at the start of the application. Each error names the option and what to write instead.</summary>
+/// <summary>
+/// Validates <c>QuorateOptions</c> at application startup. Each error names the invalid option and describes a valid value.
+/// </summary>
 internal sealed class OptionsValidation : IValidateOptions<QuorateOptions>
 {
     public ValidateOptionsResult Validate(string? name, QuorateOptions options)

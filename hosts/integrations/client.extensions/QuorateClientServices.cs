@@ -171,8 +171,9 @@ public static class QuorateClientServices
     /// ready, responsive instances, even while Quorate is unreachable. A call that fails to connect is retried on another instance.
     /// </summary>
     /// <remarks>
-    /// The client does not recycle its connections every two minutes, because suspects are reachable only over existing connections. If it
-    /// also calls hosts whose DNS records change, call <c>SetHandlerLifetime</c> after this method.
+    /// The client does not recycle its connections every two minutes, because suspects (instances that are no longer registered but may
+    /// still be running) are reachable only over existing connections. If the client also calls hosts whose DNS records change, call
+    /// <c>SetHandlerLifetime</c> after this method.
     /// </remarks>
     public static IHttpClientBuilder AddQuorateServiceDiscovery(this IHttpClientBuilder builder)
     {
@@ -192,7 +193,8 @@ public static class QuorateClientServices
         LeaseOptions? options, string? healthCheck, bool isJob = false)
     {
         var key = $"quorate_leader:{connectionKey}{path}";
-        // Reject duplicates: two services in one election would exclude each other, although both were registered to run.
+        // Reject a second service with the same election path. The two would compete with each other, so only one of them could run at a
+        // time.
         if (services.Any(service => service.ServiceType == typeof(HostedLeader) && key.Equals(service.ServiceKey)))
             throw new ArgumentException(
                 $"Another leader service or job already uses the election {path}, and only one of them could run. " +

@@ -3,8 +3,9 @@ using System.Text;
 namespace Quorate;
 
 /// <summary>
-/// Configuration values from znodes. A znode with data is a value. A znode without data is an empty value, unless it has children. Each set
-/// of values is a snapshot of the subtree, so changes of one transaction appear together.
+/// A configuration provider that maps each znode in a subtree to a setting. A znode without data yields an empty string, unless it has
+/// children, in which case it is only a section. Each reload uses a snapshot of the whole subtree, so the changes of one transaction appear
+/// together.
 /// </summary>
 internal sealed class QuorateConfigurationProvider(string path, bool optional, QuorateOptions options) : ConfigurationProvider, IDisposable
 {
@@ -12,8 +13,8 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     private static readonly TimeSpan OptionalTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long a required source waits for a server before using cached values. It waits because code that reads settings only at startup
-    /// would keep stale values.
+    /// How long a non-optional source waits for a server at startup before falling back to the values cached on disk. Falling back
+    /// immediately would leave stale values in any code that reads its settings only at startup.
     /// </summary>
     private static readonly TimeSpan SavedTimeout = TimeSpan.FromSeconds(3);
 
@@ -31,8 +32,8 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     public SettingsLog Log { get; } = new(path);
 
     /// <summary>
-    /// Loads the values for the first time. Blocks until they are there, since the interface is synchronous. A reload does nothing, since
-    /// all changes are followed.
+    /// Loads the initial values and starts watching for changes. Blocks while loading, because <c>IConfigurationProvider.Load</c> is
+    /// synchronous. Later calls do nothing, since the watch keeps the values up to date.
     /// </summary>
     public override void Load()
     {
@@ -43,7 +44,8 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         _loop = Task.Run(Follow);
         if (WaitForFirst(FirstTimeout(hasSaved: saved is not null)) is not { } problem)
             return;
-        var isOutage = problem is ConnectionLossException or TimeoutException;   // cached values must not mask a rejection
+        // Fall back to cached values only in an outage, so that they do not hide errors such as denied access.
+        var isOutage = problem is ConnectionLossException or TimeoutException;
         if (isOutage && saved is not null)
         {
             UseSaved(saved);
@@ -108,7 +110,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         {
             if (!_first.Task.Wait(timeout))
                 Fail(new TimeoutException($"no response within {timeout.TotalSeconds:0.#} s."));
-            _first.Task.Wait();   // completed already: throws its exception
+            _first.Task.Wait();   // the task has completed by now, so this only rethrows its exception, if any
             return null;
         }
         catch (AggregateException failure)
@@ -117,12 +119,13 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         }
     }
 
-    /// <summary>Follows the znodes until the provider is disposed, whatever errors occur.</summary>
+    /// <summary>Keeps the settings in sync with the znodes until the provider is disposed, retrying after any error.</summary>
     private async Task Follow()
     {
         try
         {
-            // Creating the chroot would turn a missing root into empty settings.
+            // Do not create the chroot for a required source. A missing settings root would then look like an empty one, instead of causing
+            // an error.
             var connection = new QuorateConnection(optional ? options : options with { CreateChroot = false });
             await using var disposingConnection = connection.ConfigureAwait(false);
             connection.AttemptFailed += ReportFailedAttempt;
@@ -150,7 +153,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
             Log.NotFollowed(problem);
     }
 
-    /// <summary>Follows the znodes until an error occurs.</summary>
+    /// <summary>Watches the subtree over the given connection and applies each change, until an error occurs.</summary>
     private async Task FollowOn(QuorateConnection connection)
     {
         try
@@ -176,7 +179,10 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         return isFirst;
     }
 
-    /// <summary>A missing root suggests a typo, the wrong cluster or data loss. Settings are cleared by deleting the children.</summary>
+    /// <summary>
+    /// Returns whether this source is required and its root znode is missing. That is treated as an error rather than as empty settings,
+    /// because it suggests a typo, the wrong cluster or data loss. To clear the settings, users delete the root's children.
+    /// </summary>
     private bool LacksRequiredRoot(TreeSnapshot snapshot) => !optional && !snapshot.TryGet(path, out _);
 
     private void ReportMissingRoot(string znode)

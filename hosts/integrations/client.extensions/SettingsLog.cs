@@ -4,15 +4,15 @@ using System.Diagnostics;
 namespace Quorate;
 
 /// <summary>
-/// Log messages about configuration values from znodes. The configuration exists before the application's log; until then errors go to the
-/// trace, and warnings are queued.
+/// Log messages of the znode configuration provider. Configuration is loaded before the application's logger exists. Until a logger is
+/// attached, errors are written to <c>Trace</c> and warnings are queued.
 /// </summary>
 internal sealed partial class SettingsLog(string path)
 {
     private readonly ConcurrentQueue<string> _warnings = new();
     private volatile ILogger? _logger;
 
-    /// <summary>Connects the providers of a configuration to the application's log.</summary>
+    /// <summary>Attaches the given logger to every Quorate provider in the given configuration, and writes their queued warnings.</summary>
     public static void Attach(IConfiguration? settings, ILogger logger)
     {
         if (settings is IConfigurationRoot root)
@@ -26,19 +26,21 @@ internal sealed partial class SettingsLog(string path)
     /// <summary>Logs an exception that a listener for configuration changes has thrown.</summary>
     public void ListenerFailed(Exception problem) => Write(problem, Threw, "a change listener threw an exception");
 
-    /// <summary>Logs that the znodes cannot be followed.</summary>
+    /// <summary>Logs that the settings znodes cannot be watched for changes.</summary>
     public void NotFollowed(Exception problem) => Write(problem, Lost, "cannot watch them for changes");
 
-    /// <summary>Logs that an ACL hides a setting.</summary>
+    /// <summary>Logs that the given znode's ACL denies read access, so that its settings are missing or stale.</summary>
     public void Denied(string znode) => WarnOfStaleSettings(
         $"The ACL of {znode} does not allow reading it, so its settings are missing or stale. "
         + $"Check {OptionsBinding.Section}:Credential and the ACL.");
 
-    /// <summary>Logs that the root of required settings, or their chroot, was found missing after the first load.</summary>
+    /// <summary>
+    /// Logs that the root znode or the chroot of a non-optional configuration source went missing after the initial load.
+    /// </summary>
     public void RootMissing(string znode) => WarnOfStaleSettings(
         $"{znode} does not exist. Using the last known values until you create it. To clear the settings, delete only its children.");
 
-    /// <summary>Logs that the saved values are in use, or cannot be read or written.</summary>
+    /// <summary>Logs a warning about the on-disk settings cache: its values are being used, or it cannot be read or written.</summary>
     public void CacheMessage(string message)
     {
         _warnings.Enqueue(message);
@@ -63,7 +65,7 @@ internal sealed partial class SettingsLog(string path)
         }
         catch (Exception)
         {
-            // The log itself has failed.
+            // The logger itself threw, so there is nowhere left to report the warning.
         }
     }
 
@@ -78,7 +80,7 @@ internal sealed partial class SettingsLog(string path)
         }
         catch (Exception)
         {
-            // The log itself has failed.
+            // The logger itself threw, so there is nowhere left to report the error.
         }
     }
 

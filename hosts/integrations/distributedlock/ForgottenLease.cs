@@ -4,8 +4,9 @@ namespace Quorate;
 
 /// <summary>Releases a lock that is garbage collected without being disposed, as the DistributedLock library promises.</summary>
 /// <remarks>
-/// This object's lifetime is tied to the lease, not the handle, because an application may keep only the lease, for its fencing token. The
-/// client refers to the contender alone, so it does not keep the lease alive.
+/// This object's lifetime is tied to the <c>LockLease</c> rather than the synchronization handle, because an application may keep only the
+/// lease, for its fencing token. The lease can be collected while the lock is held, because the client references only its inner
+/// <c>ContenderHandle</c>.
 /// </remarks>
 internal sealed class ForgottenLease
 {
@@ -15,10 +16,11 @@ internal sealed class ForgottenLease
 
     private ForgottenLease(ContenderHandle contender) => _contender = contender;
 
-    // The release takes the client's lock and waits for the application's callbacks, and the finalizer thread must do neither.
+    // Release on the thread pool. Releasing takes the client's internal lock and waits for application callbacks, either of which could
+    // block the finalizer thread.
     ~ForgottenLease() => ThreadPool.UnsafeQueueUserWorkItem(static contender => _ = contender.Abandon(), _contender, preferLocal: false);
 
-    /// <summary>Releases the lease once it is unreachable, unless it has ended by then.</summary>
+    /// <summary>Arranges for the given lease to be released when it is garbage collected, unless it has already ended by then.</summary>
     public static void ReleaseWhenCollected(LockLease lease)
     {
         // Disabled in simulations, because garbage collection is not deterministic.

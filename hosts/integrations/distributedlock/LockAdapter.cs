@@ -3,7 +3,10 @@ using static Quorate.SimulatedContext;
 
 namespace Quorate;
 
-/// <summary>A lock or semaphore for the DistributedLock library. Blocking is safe: the client never needs its caller's thread.</summary>
+/// <summary>
+/// Adapts a Quorate lock or semaphore to the DistributedLock library's interfaces. The synchronous methods block on the asynchronous ones.
+/// That cannot deadlock, because the client never resumes on its caller's synchronization context.
+/// </summary>
 internal sealed class LockAdapter(
     string name,
     Func<TimeSpan?, CancellationToken, ValueTask<LockLease>> acquire,

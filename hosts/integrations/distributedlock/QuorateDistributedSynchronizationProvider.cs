@@ -36,7 +36,8 @@ public sealed class QuorateDistributedSynchronizationProvider(QuorateConnection 
     private string PathOf(string kind, string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        // A znode cannot have these three names. Percent-encoding never yields their replacements.
+        // "", "." and ".." are not valid znode names, so prefix them with "%". The result cannot collide with another lock's name, because
+        // percent-encoding always puts two hex digits after a "%".
         return $"{root.TrimEnd('/')}/{kind}/{(name is "" or "." or ".." ? $"%{name}" : Uri.EscapeDataString(name))}";
     }
 }

@@ -36,10 +36,12 @@ public static class FencingEndpoints
         return builder;
     }
 
-    // Wraps the endpoint itself, so that the check cannot be omitted from the pipeline or run before authorization.
+    // Wraps the endpoint's own delegate instead of adding pipeline middleware. An application therefore cannot forget the fencing check, or
+    // place it before authorization.
     private static void AddMiddleware(EndpointBuilder endpoint)
     {
-        // If a group and its endpoint both name a resource, the endpoint wins. Two nested checks could deadlock.
+        // If a route group and one of its endpoints both require a fencing token, use only the endpoint's resource. Each check locks its
+        // resource, so two nested checks could deadlock.
         if (endpoint.RequestDelegate is not { } next || endpoint.Metadata.OfType<FencedResource>().ToList() is not [.., var inner] all)
             return;
         all.ForEach(resource => endpoint.Metadata.Remove(resource));

@@ -64,7 +64,7 @@ internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<Fenci
             title: "Stale fencing token",
             // Report this endpoint's resource. The original exception may name an internal row or a downstream service's resource.
             detail: new StaleFencingTokenException(resource, stale.Token, stale.HighestToken).Message,
-            // Tokens are text, because they exceed the precision of a double.
+            // Send the tokens as JSON strings, because parsers that use doubles would round them.
             extensions: [new("resource", resource), new("token", FencingHeaders.Format(stale.Token)), new("highestToken", highest)])
             .ExecuteAsync(context);
     }

@@ -15,14 +15,16 @@ internal sealed partial class BalancingHandler(
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
 
-    // A handler cannot distinguish a timeout from any other cancellation, so it classifies a cancelled call by its duration.
+    // A handler cannot distinguish a timeout from any other cancellation, so it judges a cancelled call by how long it ran. After SlowAfter
+    // the call counts as failed, and after HangsAfter its instance counts as unreachable.
     private static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(1);
 
     private readonly OpenConnections? _connections = OpenConnections.Of(primary);
 
     /// <summary>
-    /// Whether TLS verifies the service name. False with a custom validation callback, which might accept any certificate.
+    /// Whether TLS verifies that an instance's certificate matches the service name. False with a custom validation callback, which might
+    /// accept any certificate.
     /// </summary>
     private readonly bool _checksName = !options.CertificatesNameInstances && primary
         is SocketsHttpHandler { SslOptions.RemoteCertificateValidationCallback: null }
@@ -40,12 +42,14 @@ internal sealed partial class BalancingHandler(
         var content = request.Content;
         try
         {
-            // Add empty content, because .NET retries a request without content when its connection breaks. If that retry failed to
-            // connect, the request would wrongly appear never to have been sent.
+            // Give a POST or PATCH without a body an empty one. When a connection breaks, .NET silently retries a request that has no
+            // content. If that retry failed to connect, this handler would conclude that the request was never sent, and repeat it on
+            // another instance.
             if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch)
                 request.Content ??= new ByteArrayContent([]);
             if (route.Scheme == Uri.UriSchemeHttps && !options.CertificatesNameInstances)
-                request.Headers.Host ??= route.View.Service;   // the name for SNI and for the check of the certificate
+                // Use the service name for SNI and for validating the instance's certificate.
+                request.Headers.Host ??= route.View.Service;
             return await Balance(request, uri, route, cancellationToken).ConfigureAwait(false);
         }
         finally
@@ -61,7 +65,8 @@ internal sealed partial class BalancingHandler(
         request.Content is null && (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head);
 
     private static bool IsNotConnected(Exception problem) =>
-        problem is OperationCanceledException { InnerException: TimeoutException }   // SocketsHttpHandler.ConnectTimeout
+        // SocketsHttpHandler reports an expired ConnectTimeout as a cancellation that wraps a TimeoutException.
+        problem is OperationCanceledException { InnerException: TimeoutException }
         || (problem as HttpRequestException)?.HttpRequestError
             is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError;
 
@@ -78,7 +83,8 @@ internal sealed partial class BalancingHandler(
             using var call = Pick(request, uri, route, tried);
             if (call is null)
             {
-                // Wait for suspects that cannot be called now: if they are alive, they will re-register soon.
+                // No instance can be called right now. If there are untried suspects (instances that lost their registration but may still
+                // be running), wait: any that are alive will re-register soon.
                 var isWaiting = unavailable is null && route.View.Suspects.Any(one => route.Serves(one) && !tried.Contains(one.Id));
                 if (!isWaiting || changed.IsFaulted || changed.IsCanceled || Stopwatch.GetElapsedTime(begun) > options.SessionTimeout)
                     return unavailable ?? throw NoInstance(route, tried.Count, unreachable);
@@ -102,7 +108,8 @@ internal sealed partial class BalancingHandler(
             catch (Exception problem) when (
                 IsNotConnected(problem) && !cancellationToken.IsCancellationRequested && ReferenceEquals(request.RequestUri, target))
             {
-                // Nothing was sent, so a retry is safe. The URI check excludes a connection failure after a redirect.
+                // The connection failed before anything was sent, so a retry is safe. The filter's RequestUri check excludes a failure
+                // after a redirect, where the original request was already delivered.
                 if (OpenConnections.WasForbidden(problem) && Stopwatch.GetElapsedTime(begun) < options.SessionTimeout)
                     continue;
                 unreachable = problem;
@@ -117,8 +124,8 @@ internal sealed partial class BalancingHandler(
     }
 
     /// <summary>
-    /// Picks an instance. An ejected instance that is due for a trial is probed with a separate request if another instance can take the
-    /// real call.
+    /// Picks the instance for a call. If the choice is an instance that was ejected for failures and is due to be tried again, sends it a
+    /// separate probe request, and gives the real call to another instance if there is one.
     /// </summary>
     private ServiceCall? Pick(HttpRequestMessage request, Uri uri, ServiceRoute route, HashSet<string> tried)
     {
@@ -173,7 +180,8 @@ internal sealed partial class BalancingHandler(
             throw;
         }
 
-        // Decide by address, because the connection pool may call this after the request has been retried on another instance.
+        // Forbids new connections to a suspect instance, whose address another process may have taken over. This checks the address being
+        // dialed, because the connection pool may call it after the request has already been retried on another instance.
         bool IsForbidden((string Host, int Port) address) =>
             !MayConnectToSuspects(route) && !route.View.Instances.Any(instance => IsAt(instance, address))
             && ((call.IsSuspect && IsAt(call.Instance, address)) || route.View.Suspects.Any(suspect => IsAt(suspect, address)));

@@ -4,13 +4,18 @@ using Microsoft.Extensions.ServiceDiscovery.Http;
 
 namespace Quorate;
 
-/// <summary>Puts a <see cref="BalancingHandler"/> in front of each handler of Microsoft's service discovery.</summary>
+/// <summary>
+/// Inserts a <see cref="BalancingHandler"/> in front of every HTTP message handler that Microsoft.Extensions.ServiceDiscovery creates.
+/// </summary>
 /// <param name="services">The services of the application.</param>
 /// <param name="defaultFactory">Microsoft's factory, which this class wraps. YARP gets its handlers through this interface.</param>
 internal sealed class BalancingSetup(IServiceProvider services, IServiceDiscoveryHttpMessageHandlerFactory defaultFactory)
     : IHttpMessageHandlerBuilderFilter, IServiceDiscoveryHttpMessageHandlerFactory
 {
-    /// <summary>Discovery becomes the last handler, so that each attempt of a retrying handler can go to another instance.</summary>
+    /// <summary>
+    /// Moves load balancing and service discovery to the end of the handler pipeline. They then run inside any retry handler, so each retry
+    /// can go to a different instance.
+    /// </summary>
     public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
     {
         next(builder);

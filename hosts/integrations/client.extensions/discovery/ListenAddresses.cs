@@ -4,11 +4,13 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Quorate;
 
-/// <summary>Finds the URIs at which clients reach a web server, from the addresses on which it listens.</summary>
+/// <summary>Converts a web server's listen addresses, which may be wildcards, into URIs that remote callers can connect to.</summary>
 internal static class ListenAddresses
 {
     /// <summary>Returns the addresses on which the application's web server listens; none if it has no web server.</summary>
-    /// <remarks>The types are found by name, so that worker services can use this package without the runtime of ASP.NET Core.</remarks>
+    /// <remarks>
+    /// The ASP.NET Core types are accessed by reflection, so that worker services can use this package without the ASP.NET Core runtime.
+    /// </remarks>
     public static string[] Of(IServiceProvider services)
     {
         const string Namespace = "Microsoft.AspNetCore.Hosting.Server", Assembly = Namespace + ".Abstractions";
@@ -21,7 +23,10 @@ internal static class ListenAddresses
             : [];
     }
 
-    /// <summary>Returns a URI that clients can reach for each port. A default endpoint comes first, HTTPS if there is one.</summary>
+    /// <summary>
+    /// Returns a reachable URI for each port that the web server listens on. Default (unnamed) endpoints come first, with HTTPS before
+    /// HTTP.
+    /// </summary>
     /// <param name="addresses">
     /// The addresses of the web server: <c>http://localhost:5000</c>, <c>http://[::]:8080</c>, <c>http://*:80</c>.
     /// </param>
@@ -56,7 +61,7 @@ internal static class ListenAddresses
 
     private static Uri At(Uri port, IPAddress local) => new UriBuilder(port) { Host = local.ToString() }.Uri;
 
-    /// <summary>Parses an address; null for a Unix socket or a named pipe.</summary>
+    /// <summary>Parses a Kestrel listen address as a URI. Returns null for a Unix socket or a named pipe.</summary>
     private static Uri? Parse(string address)
     {
         var text = address.Replace("://*", "://[::]", StringComparison.Ordinal).Replace("://+", "://[::]", StringComparison.Ordinal);

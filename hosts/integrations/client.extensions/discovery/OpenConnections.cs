@@ -4,20 +4,26 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate;
 
-/// <summary>The connections that a <see cref="SocketsHttpHandler"/> has open to instances, and the rules for opening more.</summary>
+/// <summary>
+/// Tracks the connections that a <see cref="SocketsHttpHandler"/> has open to service instances, and applies each request's <c>Rules</c>
+/// when the handler opens a new one.
+/// </summary>
 internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect)
 {
     public static readonly HttpRequestOptionsKey<Rules> Key = new("Quorate.ConnectionRules");
 
-    /// <summary>How long a request for a suspect waits for one of its busy connections.</summary>
+    /// <summary>
+    /// How long a request waits for an existing connection to become free, when its target is a suspect instance to which no new connection
+    /// may be opened.
+    /// </summary>
     private static readonly TimeSpan BusyWait = TimeSpan.FromMilliseconds(250);
 
     private static readonly ConditionalWeakTable<SocketsHttpHandler, OpenConnections> Watched = [];
 
     private readonly ConcurrentDictionary<Stream, (string Host, int Port)> _streams = new();
 
-    /// <param name="IsForbidden">Whether no connection may be opened to an address.</param>
-    /// <param name="Timeout">How long it may take to connect.</param>
+    /// <param name="IsForbidden">Returns true if no new connection may be opened to the given address.</param>
+    /// <param name="Timeout">The connect timeout.</param>
     public sealed record Rules(Func<(string Host, int Port), bool> IsForbidden, TimeSpan Timeout);
 
     /// <summary>
@@ -73,7 +79,7 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
         var address = (context.DnsEndPoint.Host.Trim('[', ']'), context.DnsEndPoint.Port);
         if (rules.IsForbidden(address))
         {
-            // Meanwhile, the pool may assign the request to a connection that becomes free.
+            // Wait before failing, to give the pool a chance to assign the request to an existing connection that becomes free.
             await Task.Delay(BusyWait, cancellationToken).ConfigureAwait(false);
             throw new UnauthorizedAccessException($"Not opening a new connection to the suspect instance at {address}.");
         }

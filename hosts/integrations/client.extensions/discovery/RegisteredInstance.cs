@@ -1,6 +1,9 @@
 namespace Quorate;
 
-/// <summary>The application's own instance: registered when it is first ready, removed some time before its port closes.</summary>
+/// <summary>
+/// A hosted service that registers this application as a service instance once its health checks pass. On shutdown it deregisters the
+/// instance, then waits for the drain time before the web server stops.
+/// </summary>
 internal sealed partial class RegisteredInstance(
     ServiceRegistry registry, Func<CancellationToken, ValueTask<ServiceInstance?>> instance, HealthProbe readiness,
     QuorateOptions options, ILogger<RegisteredInstance> logger)
@@ -19,7 +22,10 @@ internal sealed partial class RegisteredInstance(
         return Task.CompletedTask;
     }
 
-    /// <summary>Removes the instance once. Under WebApplicationFactory, both the test and the application stop the host.</summary>
+    /// <summary>
+    /// Deregisters the instance. This is idempotent, because under WebApplicationFactory the host is stopped twice: by the test and by the
+    /// application.
+    /// </summary>
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         lock (_gate)
@@ -54,13 +60,13 @@ internal sealed partial class RegisteredInstance(
             for (var isReady = false; ; isReady = !isReady)
             {
                 await Until(isReady, own.Service).ConfigureAwait(false);
-                // Not awaited: the update waits for a server, and the health checks must keep running.
+                // Do not await the update. It blocks while Quorate is unreachable, and the health checks must keep running meanwhile.
                 _ = Update(_registration.Instance with { Status = isReady ? ServiceStatus.Ready : ServiceStatus.NotReady });
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The application stops.
+            // The application is shutting down.
         }
         catch (Exception problem)
         {
@@ -68,7 +74,7 @@ internal sealed partial class RegisteredInstance(
         }
     }
 
-    /// <summary>Runs the health checks until they say that the application is ready, or that it is not.</summary>
+    /// <summary>Polls the health checks until the application's readiness equals <paramref name="isReady"/>.</summary>
     private async Task Until(bool isReady, string service)
     {
         while (true)
@@ -103,7 +109,7 @@ internal sealed partial class RegisteredInstance(
         await _registering.ConfigureAwait(false);
         if (_registration is not { } registration)
             return;
-        registration.StateChanged -= LogState;   // the end of the registration is expected now
+        registration.StateChanged -= LogState;   // do not log a warning for this deliberate deregistration
         await registration.DisposeAsync().ConfigureAwait(false);
         await Task.Delay(options.DrainTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

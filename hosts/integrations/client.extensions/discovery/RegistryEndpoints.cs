@@ -6,8 +6,11 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Quorate;
 
-/// <summary>The registry as a source for Microsoft.Extensions.ServiceDiscovery.</summary>
-/// <remarks>That library disposes idle providers. The registry then keeps their view for as long as the service has instances.</remarks>
+/// <summary>Supplies the instances in the Quorate service registry as endpoints to Microsoft.Extensions.ServiceDiscovery.</summary>
+/// <remarks>
+/// That library disposes endpoint providers that are idle. The instance list is not lost then, because the registry keeps a service's
+/// <c>ServiceView</c> for as long as the service has instances.
+/// </remarks>
 internal sealed partial class RegistryEndpoints(
     ServiceRegistry registry, IOptions<QuorateOptions> client, IOptions<ServiceDiscoveryOptions> discovery,
     ILogger<ServiceRegistry> logger) : IServiceEndpointProviderFactory, IHostedService
@@ -16,14 +19,19 @@ internal sealed partial class RegistryEndpoints(
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(2);
 
-    private readonly ConditionalWeakTable<Task, Task> _timeouts = [];   // keyed by the awaited task
+    // Maps each awaited load task to its timeout task, so that all callers share one timeout.
+    private readonly ConditionalWeakTable<Task, Task> _timeouts = [];
 
-    /// <summary>Begins to follow the listed services, so that they are known if an outage comes before their first call.</summary>
+    /// <summary>
+    /// Starts watching the services listed in <c>QuorateOptions.Services</c>, so that their instances are already known if Quorate becomes
+    /// unreachable before they are first called.
+    /// </summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _ = registry.WatchServices();
         foreach (var service in client.Value.Services)
-            _ = registry.GetView(service);   // never disposed, so it is followed even without instances
+            // The view is deliberately never disposed, so the service stays watched even while it has no instances.
+            _ = registry.GetView(service);
         return Task.CompletedTask;
     }
 
@@ -82,12 +90,16 @@ internal sealed partial class RegistryEndpoints(
     }
 
     /// <summary>
-    /// Waits for an initial load. All callers share one timeout per task, so during an outage later calls do not wait again.
+    /// Waits up to <paramref name="limit"/> for an initial load from the registry. All callers that wait for the same task share one
+    /// timeout, so during an outage only the first calls are delayed.
     /// </summary>
     private Task<Task> Await(TimeSpan limit, Task known, CancellationToken cancellationToken) =>
         Task.WhenAny(known, _timeouts.GetValue(known, _ => Task.Delay(limit))).WaitAsync(cancellationToken);
 
-    /// <summary>Returns a change token that fires when a task has completed, or some time after it has failed.</summary>
+    /// <summary>
+    /// Returns a change token that fires when the given task completes. If the task fails, the token fires after a pause, so that the
+    /// lookup is not retried in a tight loop.
+    /// </summary>
     private CancellationChangeToken TokenOf(Task happening, CancellationToken disposing)
     {
         var source = new CancellationTokenSource();
@@ -120,9 +132,9 @@ internal sealed partial class RegistryEndpoints(
         {
             EndChangeTokens();
             if (endpoints.Endpoints.Count > 0)
-                return;   // an earlier provider, such as the configuration, overrides the registry
-            // Add a token that fires on disposal. The library's composite token stays registered with the configuration until one of its
-            // parts fires, and would otherwise leak.
+                return;   // Endpoints from an earlier provider, such as the configuration-based one, take precedence over the registry.
+            // Add a change token that fires when this provider is disposed, to avoid a leak. The service discovery library combines all
+            // change tokens into one, which stays subscribed to IConfiguration until one of them fires.
             endpoints.AddChangeToken(new CancellationChangeToken(_disposed.Token));
             _superseded = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             try
@@ -131,13 +143,13 @@ internal sealed partial class RegistryEndpoints(
             }
             catch (ObjectDisposedException)
             {
-                // The application stops and its connection is closed.
+                // The application is shutting down, and its Quorate connection has been disposed.
             }
         }
 
         /// <summary>
-        /// Returns the service's view. Fetches it from the registry again until it has loaded, because a view whose initial read is
-        /// rejected gets replaced.
+        /// Returns the view of the given service. A view is reused only once it has loaded, because the registry replaces a view whose
+        /// initial read the server rejects.
         /// </summary>
         public async ValueTask<ServiceView> Follow(string service)
         {
@@ -158,7 +170,8 @@ internal sealed partial class RegistryEndpoints(
         }
 
         /// <summary>
-        /// Cancels the tasks that drive the previous result's change tokens, because tokens that have not fired might wait forever.
+        /// Cancels the background tasks behind the change tokens of the previous <c>PopulateAsync</c> call. Otherwise they would leak,
+        /// waiting for a change that may never come.
         /// </summary>
         private void EndChangeTokens()
         {

@@ -2,15 +2,18 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Quorate;
 
-/// <summary>The endpoints of a service that a URI such as <c>https+http://_admin.orders</c> stands for.</summary>
+/// <summary>
+/// Selects a service's endpoints by endpoint name and scheme, as specified by a service discovery URI such as
+/// <c>https+http://_admin.orders</c>.
+/// </summary>
 /// <param name="View">The service.</param>
 /// <param name="Name">The name of the endpoint; null for the default endpoint.</param>
 /// <param name="Scheme">The scheme of the calls; null for any.</param>
 internal sealed record ServiceRoute(ServiceView View, string? Name, string? Scheme)
 {
     /// <summary>
-    /// Chooses a route like Microsoft's configuration-based provider: the first allowed scheme that an instance offers, and no other.
-    /// Returns null if no instance has such an endpoint.
+    /// Returns the route for the given query. Like Microsoft's configuration-based provider, it uses only the first allowed scheme that any
+    /// instance offers. Returns null if no instance has a matching endpoint.
     /// </summary>
     public static ServiceRoute? Of(ServiceView view, ServiceEndpointQuery query, ServiceDiscoveryOptions options)
     {
@@ -22,7 +25,9 @@ internal sealed record ServiceRoute(ServiceView View, string? Name, string? Sche
         return tiers.SelectMany(instances => routes.Where(route => instances.Any(route.Serves))).FirstOrDefault();
     }
 
-    /// <summary>Whether an endpoint with this name serves calls that name no endpoint.</summary>
+    /// <summary>
+    /// Returns whether the given endpoint is a default endpoint, which receives the calls whose URI does not specify an endpoint name.
+    /// </summary>
     public static bool IsDefault(NamedEndpoint endpoint) =>
         endpoint.Name.Length == 0 || Same(endpoint.Name, "default") || Same(endpoint.Name, endpoint.Uri.Scheme);
 

@@ -1,6 +1,8 @@
 namespace Quorate;
 
-/// <summary>A scheduled job as the application has added it, and the paths of its znodes.</summary>
+/// <summary>
+/// The validated configuration of a scheduled job, as passed to <c>AddScheduledJob</c>, and the paths of the job's znodes.
+/// </summary>
 internal sealed class JobDefinition
 {
     /// <exception cref="ArgumentException">The path, the schedule or an option is invalid.</exception>

@@ -41,7 +41,8 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
                         ReportGivenUp(giveUp.Run);
                     break;
                 case JobStep.Attempt attempt:
-                    // A shutdown must not cancel this write, which would leave an attempt without an outcome.
+                    // Only the end of the lease may cancel this write. If a shutdown cancelled it, the attempt might still be recorded but
+                    // never get an outcome, which would look like a crash.
                     if (await store.TrySave(attempt.Record, leadership.Handle.Ended).ConfigureAwait(false))
                         await Attempt(attempt, clocks.Now, store, leadership).ConfigureAwait(false);
                     break;
@@ -59,8 +60,8 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             ReportWait(wait, clocks);
         _loggedWait = wait;
         await pausing.ConfigureAwait(false);
-        // Hand over, because another instance's clock may be correct. Pausing first avoids a busy loop when the only instance is
-        // immediately reelected.
+        // If this machine's clock lags behind the cluster's, give up leadership, because another instance's clock may be correct. The pause
+        // above avoids a busy loop when this is the only instance and is immediately reelected.
         if (wait.Lagging == LaggingClock.Instance)
             await leadership.DisposeAsync().ConfigureAwait(false);
     }
@@ -80,7 +81,8 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         var token = leadership.CancellationToken;
         var running = Task.Run(() => RunJob(run), CancellationToken.None);
         await ((Task)running).WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // A job that is slow to stop may outlast its lease or be killed, so its interruption is saved first.
+        // If the job was cancelled but is still running, record the interruption now. By the time the job stops, the lease may have ended
+        // or the process may have been killed, and the attempt would look like a crash.
         var isStopping = !running.IsCompleted && !hasTimedOut;
         if (isStopping)
             await SaveInterruption(step, store, leadership).ConfigureAwait(false);
@@ -114,10 +116,11 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         {
             await AwaitEnd(running, leadership).ConfigureAwait(false);
         }
-        // Hand over, so that another instance makes the next attempt: the failure may be specific to this machine.
+        // The attempt failed. Give up leadership so that another instance retries it, because the failure may be specific to this machine.
         await leadership.DisposeAsync().ConfigureAwait(false);
 
-        // A failed attempt ends the leadership anyway, so the timeout needs no token of its own.
+        // A timeout cancels the job through the leadership's own cancellation token. No separate token is needed, because this instance
+        // gives up leadership after any failed attempt.
         void TimeOut()
         {
             hasTimedOut = leadership.MayAct;
@@ -125,14 +128,19 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         }
     }
 
-    /// <summary>Records that an attempt did not crash, if the lease still allows it. Never throws: the job may still be running.</summary>
+    /// <summary>
+    /// Records that the attempt was interrupted, so that it is not mistaken for a crash. The write fails if the lease has ended. Errors are
+    /// ignored, because the caller must still wait for the job to stop.
+    /// </summary>
     private static async Task SaveInterruption(JobStep.Attempt step, JobStore store, Leadership leadership)
     {
         Task saving = store.TrySave(JobRules.Interrupt(step.Record), leadership.Handle.Ended);
         await saving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Runs the job in a new scope. Returns why the run is not complete; null if it is.</summary>
+    /// <summary>
+    /// Runs the job in a new DI scope. Returns null on success, or the exception that describes its failure or cancellation.
+    /// </summary>
     private async Task<Exception?> RunJob(ScheduledRun run)
     {
         try
@@ -140,7 +148,8 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             var scope = services.CreateAsyncScope();
             await using var disposingScope = scope.ConfigureAwait(false);
             var service = (IScheduledJob)scope.ServiceProvider.GetRequiredService(job.Service);
-            // After a pause of this process, another instance may have completed the run.
+            // Check the lease again just before starting. If this process was paused, another instance may have taken over and completed
+            // the run.
             if (!run.Leadership.MayAct)
                 return new OperationCanceledException(run.Leadership.CancellationToken);
             await service.RunAsync(run).ConfigureAwait(false);
@@ -153,11 +162,15 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         }
         finally
         {
-            run.Leadership.ResignAfter(Timeout.InfiniteTimeSpan);   // the job's deadline for progress must not outlast its attempt
+            // Cancel any ResignAfter deadline that the job has set, so that it cannot fire after the attempt has ended.
+            run.Leadership.ResignAfter(Timeout.InfiniteTimeSpan);
         }
     }
 
-    /// <summary>Waits for an attempt that has timed out, so that the attempts of this instance never overlap.</summary>
+    /// <summary>
+    /// Waits for the job's task to finish, even after a timeout, so that two attempts never overlap on this instance. Resigns if the task
+    /// is still running after the grace period.
+    /// </summary>
     private async Task AwaitEnd(Task running, Leadership leadership)
     {
         await running.WaitAsync(GracePeriod, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

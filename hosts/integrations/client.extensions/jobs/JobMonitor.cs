@@ -3,7 +3,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Quorate;
 
 /// <summary>
-/// Reports a scheduled job's health and its last-success metric. Each instance reads the record, whether it leads or not.
+/// Reports a scheduled job's health and its last-success metric. Every instance, not only the leader, polls the job's record znode for
+/// this.
 /// </summary>
 internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection) : BackgroundService, IHealthCheck
 {
@@ -11,10 +12,11 @@ internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection
 
     private volatile Reading _last = new(Record: null, Problem: null);
 
-    /// <summary>The last record that was read, and why the record could not be read since.</summary>
+    /// <summary>The last job record that was read successfully, and the error of the latest read, or null if that read succeeded.</summary>
     private sealed record Reading(JobRecord? Record, Exception? Problem);
 
-    // The check is never unhealthy: all instances report the same, and a load balancer would remove them all.
+    // Report Degraded at worst, never Unhealthy. All instances read the same job record, so Unhealthy would make a load balancer remove all
+    // of them.
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var (record, unreadable) = _last;

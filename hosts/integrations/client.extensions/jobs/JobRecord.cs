@@ -6,23 +6,27 @@ namespace Quorate;
 /// <summary>
 /// The state that all instances of a scheduled job share. It is the JSON in the znode <c>record</c> below the job's path.
 /// </summary>
-/// <param name="Schedule">The schedule that makes runs due.</param>
-/// <param name="Through">No run that is due at or before this time will begin, except <see cref="Pending"/>. It never decreases.</param>
+/// <param name="Schedule">The cron schedule currently in effect.</param>
+/// <param name="Through">
+/// The time up to which the schedule has been processed. No run due at or before it will start, except for retries of
+/// <see cref="Pending"/>. It never decreases.
+/// </param>
 internal sealed record JobRecord(ScheduleText Schedule, DateTimeOffset Through)
 {
     private const int YearMin = 1900, YearMax = 2499;
 
     /// <summary>
-    /// When a leader with a different schedule took over. <see cref="Schedule"/> stays in effect until its runs due by then have started.
+    /// The time at which a leader configured with a different schedule took over, or null. The old <see cref="Schedule"/> stays in effect
+    /// until the runs that were due by this time have been started or skipped.
     /// </summary>
     public DateTimeOffset? ScheduleEnd { get; init; }
 
-    /// <summary>The run that has begun, and is neither complete nor given up.</summary>
+    /// <summary>The run that has started but has neither succeeded nor been abandoned, or null if there is none.</summary>
     public PendingRun? Pending { get; init; }
 
     public CompletedRun? LastSuccess { get; init; }
 
-    /// <summary>The due time of the last run that was given up, until a later run is complete.</summary>
+    /// <summary>The due time of the most recently abandoned run. Reset to null when a later run succeeds.</summary>
     public DateTimeOffset? GivenUp { get; init; }
 
     /// <exception cref="InvalidDataException">The data is not a valid job record.</exception>
@@ -76,7 +80,7 @@ internal sealed record PendingRun(DateTimeOffset Due, int Attempts, int Failures
     public int Unrecorded => Attempts - Failures - Interruptions;
 }
 
-/// <summary>When a run was due, and when it was complete.</summary>
+/// <summary>The due time and the completion time of a successful run.</summary>
 internal sealed record CompletedRun(DateTimeOffset Due, DateTimeOffset Completed);
 
 [JsonSourceGenerationOptions(

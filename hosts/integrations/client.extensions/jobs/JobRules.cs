@@ -1,25 +1,34 @@
 namespace Quorate;
 
-/// <summary>The decisions of a scheduled job. They depend on the record and the clocks alone, so any instance can continue.</summary>
+/// <summary>
+/// The scheduling logic of a job. Its decisions depend only on the shared job record and the clocks, not on in-memory state, so any
+/// instance can take over at any point.
+/// </summary>
 internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options)
 {
-    /// <summary>Bounds the work after a long outage of a frequent job.</summary>
+    /// <summary>
+    /// The maximum number of skipped runs that are counted. Counting enumerates the runs, which would be slow for a frequent job after a
+    /// long outage.
+    /// </summary>
     public const int CountedSkipsMax = 10_000;
 
     /// <summary>Timers ignore wall clock adjustments, so the leader rereads the clocks at least this often.</summary>
     public static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>Prevents a busy loop if the cluster's clock stalls just before a due time.</summary>
+    /// <summary>The minimum wait between decisions. It prevents a busy loop if the cluster's clock stalls just before a due time.</summary>
     public static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How many attempts of a run may end without an outcome, before the run is presumed to crash its process.</summary>
+    /// <summary>
+    /// How many attempts of a run may end without a recorded outcome. Beyond that, the job is presumed to be crashing its process, and
+    /// further such attempts count as failures.
+    /// </summary>
     public const int UnrecordedMax = 3;
 
     private const int AttemptsOfALoop = 4;
 
     private static readonly TimeSpan ToleratedDelay = TimeSpan.FromMinutes(5);
 
-    /// <summary>Returns the next step of the leader. The record is null before the first start of the job.</summary>
+    /// <summary>Decides what the job's leader does next. <paramref name="record"/> is null if the job has never been started.</summary>
     public JobStep Decide(JobRecord? record, JobClocks clocks)
     {
         var now = clocks.Now;
@@ -48,7 +57,10 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
         return record with { Pending = run with { Failures = run.Failures + 1, RetryAt = now + RetryDelay(run.Failures + 1) } };
     }
 
-    /// <summary>Returns the record after a shutdown or the end of the leadership has cancelled an attempt at the pending run.</summary>
+    /// <summary>
+    /// Returns the given record with one more interruption counted for its pending run. An interruption is an attempt that was cancelled by
+    /// a shutdown or by the loss of leadership.
+    /// </summary>
     public static JobRecord Interrupt(JobRecord record) =>
         record with { Pending = record.Pending! with { Interruptions = record.Pending.Interruptions + 1 } };
 
@@ -59,7 +71,9 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
         return next > record.ScheduleEnd ? null : next;
     }
 
-    /// <summary>Returns why the job needs attention, as a sentence; null if it does not.</summary>
+    /// <summary>
+    /// Returns a health check message if the job is failing, overdue or otherwise needs attention, or null if it is healthy.
+    /// </summary>
     public string? FindProblem(JobRecord record, DateTimeOffset now)
     {
         if (record.Pending is { Failures: > 0 } failing)

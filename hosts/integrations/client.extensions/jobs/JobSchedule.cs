@@ -2,7 +2,7 @@ using Cronos;
 
 namespace Quorate;
 
-/// <summary>A cron expression in a time zone. Its due times have the offset of that zone.</summary>
+/// <summary>A cron expression evaluated in a time zone. The due times that it returns carry that zone's UTC offset.</summary>
 internal sealed class JobSchedule
 {
     private const int FieldsWithSeconds = 6;
@@ -19,7 +19,9 @@ internal sealed class JobSchedule
 
     public ScheduleText Text { get; }
 
-    /// <summary>Reads five fields, six fields that begin with the second, or a macro such as <c>@daily</c>.</summary>
+    /// <summary>
+    /// Parses a cron expression: the standard five fields, six fields with seconds first, or a macro such as <c>@daily</c>.
+    /// </summary>
     /// <exception cref="FormatException">The expression is invalid, or is never due.</exception>
     public static JobSchedule Parse(string expression, TimeZoneInfo zone)
     {
@@ -51,7 +53,9 @@ internal sealed class JobSchedule
 
     public DateTimeOffset? FirstAfter(DateTimeOffset time) => _cron.GetNextOccurrence(time, _zone);
 
-    /// <summary>Returns the due times after one time and up to another, oldest first.</summary>
+    /// <summary>
+    /// Returns the due times later than <paramref name="after"/>, up to and including <paramref name="through"/>, oldest first.
+    /// </summary>
     public IEnumerable<DateTimeOffset> Between(DateTimeOffset after, DateTimeOffset through)
     {
         for (var due = FirstAfter(after); due <= through; due = FirstAfter(due.Value))

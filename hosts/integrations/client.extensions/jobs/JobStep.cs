@@ -1,15 +1,20 @@
 namespace Quorate;
 
-/// <summary>What the leader of a scheduled job does next. A step with a record takes effect when that record is saved.</summary>
+/// <summary>
+/// The next action of a scheduled job's leader. Most steps carry an updated <c>JobRecord</c>, and take effect only once that record has
+/// been saved.
+/// </summary>
 internal abstract record JobStep
 {
-    /// <summary>Starts a schedule: the first schedule of the job, or the successor of a schedule that has ended.</summary>
+    /// <summary>
+    /// Puts the configured schedule into effect, either on the job's first start or after the previous schedule has ended.
+    /// </summary>
     public sealed record StartSchedule(JobRecord Record) : JobStep;
 
     /// <summary>Ends the recorded schedule, because the leader is configured with a different one.</summary>
     public sealed record EndSchedule(JobRecord Record) : JobStep;
 
-    /// <summary>Makes an attempt at the pending run of the record.</summary>
+    /// <summary>Executes the job for the run in <c>Record.Pending</c>, as a first attempt or a retry.</summary>
     public sealed record Attempt(JobRecord Record, SkippedRuns? Skipped = null) : JobStep;
 
     /// <summary>Counts the last attempt as failed, because too many attempts of its run have ended without a recorded outcome.</summary>
@@ -18,13 +23,15 @@ internal abstract record JobStep
     /// <summary>Reschedules a retry that was delayed because a clock jumped backward.</summary>
     public sealed record Reschedule(JobRecord Record) : JobStep;
 
-    /// <summary>Gives up a run that has failed.</summary>
+    /// <summary>Abandons a failed run, so that it is not retried again.</summary>
     public sealed record GiveUp(JobRecord Record, PendingRun Run) : JobStep;
 
     /// <summary>Pauses before the next decision.</summary>
     /// <param name="Until">When the next attempt is due; null if the schedule has no more runs.</param>
     /// <param name="Pause">How long to pause.</param>
-    /// <param name="Lagging">The clock that is delaying an attempt that is already due by the other clock.</param>
+    /// <param name="Lagging">
+    /// Which clock, the instance's or the cluster's, is behind, if the attempt is already due according to the other.
+    /// </param>
     public sealed record Wait(DateTimeOffset? Until, TimeSpan Pause, LaggingClock Lagging = LaggingClock.None) : JobStep;
 }
 
@@ -38,9 +45,9 @@ internal enum LaggingClock
     Ensemble,
 }
 
-/// <summary>The wall clocks of an instance and of the cluster's leader.</summary>
+/// <summary>Readings of two wall clocks: that of this application instance, and that of the Quorate cluster's leader.</summary>
 internal readonly record struct JobClocks(DateTimeOffset Instance, DateTimeOffset Ensemble)
 {
-    /// <summary>The time that both clocks have reached. A single clock that is ahead does not change it.</summary>
+    /// <summary>The earlier of the two clock readings, so that one fast clock cannot make a run start early.</summary>
     public DateTimeOffset Now => Instance < Ensemble ? Instance : Ensemble;
 }

@@ -5,15 +5,18 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The version of the record that was read or saved last; null if there is no record.</summary>
+    /// <summary>
+    /// The znode version of the job record as last read or written, for conditional updates; null if the znode does not exist.
+    /// </summary>
     private int? _version;
 
     /// <summary>
-    /// The leader's session. It has observed the previous leader's departure, so its reads include all of that leader's writes.
+    /// The session that holds the job's leadership. Its reads cannot miss any writes of the previous job leader, because this session has
+    /// already seen that leader's election znode disappear.
     /// </summary>
     private QuorateSession Client => leadership.Handle.Client;
 
-    /// <summary>Returns the record; null before the first start of the job.</summary>
+    /// <summary>Reads the job record from its znode. Returns null if the job has never been started.</summary>
     public async Task<JobRecord?> Read(CancellationToken cancellationToken)
     {
         try
@@ -38,11 +41,15 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
             _version = saved.Stat?.Version ?? 0;
             return true;
         }
-        // After a lost reply, the retry conflicts with its own first attempt. Reread the record to detect that case.
+        // The conflict may be with this very write: if it succeeded but its reply was lost, the retry fails the version check. Reread the
+        // record, and report success if it has the intended content.
         return await Read(cancellationToken).ConfigureAwait(false) == record;
     }
 
-    /// <summary>Reads both clocks. The protocol exposes the cluster's time only as an mtime, so this writes to a znode.</summary>
+    /// <summary>
+    /// Reads this machine's clock and the cluster's clock. The ZooKeeper protocol has no request for the time, so this writes to a znode
+    /// and uses the resulting mtime.
+    /// </summary>
     public async Task<JobClocks> ReadClocks(CancellationToken cancellationToken)
     {
         while (true)
@@ -58,7 +65,10 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
         ? write.SetData(job.RecordPath, record.ToBytes(), version)
         : write.Create(job.RecordPath, record.ToBytes());
 
-    /// <summary>Carries out a single write. Returns null after a conflict.</summary>
+    /// <summary>
+    /// Commits one write in a transaction that succeeds only while the leadership is held. Returns null on a conflict: BadVersion,
+    /// NodeExists or NoNode.
+    /// </summary>
     private async Task<TransactionResult?> TryCommit(Func<QuorateTransaction, QuorateTransaction> add, CancellationToken cancellationToken)
     {
         try

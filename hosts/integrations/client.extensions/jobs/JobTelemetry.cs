@@ -29,7 +29,10 @@ internal static class JobTelemetry
 
     private static KeyValuePair<string, object?> Outcome(string outcome) => new(OutcomeTag, outcome);
 
-    /// <summary>The measurement of an attempt. An attempt that has neither completed nor failed was interrupted.</summary>
+    /// <summary>
+    /// Records the span and duration metric of one job attempt. The outcome is "interrupted" unless <c>Complete</c> or <c>Fail</c> is
+    /// called before disposal.
+    /// </summary>
     public sealed class Attempt(JobDefinition job, ScheduledRun run, TimeProvider time) : IDisposable
     {
         private readonly long _begun = time.GetTimestamp();

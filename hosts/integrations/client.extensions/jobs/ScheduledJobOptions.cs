@@ -3,7 +3,7 @@ namespace Quorate;
 /// <summary>Provides options for a scheduled job. Use the same options on all instances.</summary>
 public sealed class ScheduledJobOptions
 {
-    /// <summary>The maximum that .NET timers support.</summary>
+    /// <summary>The upper limit for the timeout and retry delay options: the longest delay that .NET timers support.</summary>
     private static readonly TimeSpan LongestSpan = TimeSpan.FromDays(49);
 
     /// <summary>Gets or sets the schedule's time zone. The default is UTC.</summary>
