@@ -35,8 +35,9 @@ switch (args.FirstOrDefault())
         return Calibration.Run();
 }
 
-// With tiered compilation, a short run measures code that the JIT has not optimized yet. The runtime reads this setting only at startup.
-// It is not in the project file, because the verbs above measure what an application gets by default.
+// Restart this process with tiered compilation off, or a short benchmark would measure code that the JIT has not optimized yet. The runtime
+// reads the setting only at startup. It is not in the project file, because the subcommands above must run with an application's default
+// settings.
 const string tieredCompilation = "DOTNET_TieredCompilation";
 if (Environment.GetEnvironmentVariable(tieredCompilation) is null)
 {
@@ -47,7 +48,8 @@ if (Environment.GetEnvironmentVariable(tieredCompilation) is null)
     return optimized.ExitCode;
 }
 
-// The reported error is a 99.9 % confidence interval: 18 standard deviations with 3 iterations, and about one with 15.
+// Use 15 iterations: BenchmarkDotNet reports the error as a 99.9 % confidence interval, which is 18 standard deviations with 3 iterations,
+// but about one with 15.
 var job = Job.Default.WithWarmupCount(3).WithIterationCount(15);
 const string inProcess = "--in-process";
 if (args.Contains(inProcess))

@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Quorate.Simulation.Costs;
 
-/// <summary>What a request cost a server (kernel/docs/design/limits.md#work).</summary>
-/// <param name="Case">The request and the state.</param>
+/// <summary>The measured work that one request caused on a server, and its budget (kernel/docs/design/limits.md#work).</summary>
+/// <param name="Case">The request, and the server state that it ran against.</param>
 /// <param name="Work">The bytes that the server touched.</param>
 /// <param name="Budget">The bytes that it may touch.</param>
 /// <param name="Traffic">The bytes of the request, its reply and its notifications.</param>

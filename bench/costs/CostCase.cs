@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Quorate.Simulation.Costs;
 
-/// <summary>The request whose cost is measured. With several operations, writes form a multi and the first two reads a multiRead.</summary>
+/// <summary>
+/// The kind of request whose cost is measured. In a case with several operations, writes are sent as a multi, and GetData and GetChildren
+/// as a multiRead.
+/// </summary>
 internal enum CostRequest
 {
     GetData,
@@ -22,12 +25,15 @@ internal enum CostRequest
     CloseSession,
 }
 
-/// <summary>The numbers that describe a state and a request. The state is a chain of znodes with leaves below the last one.</summary>
+/// <summary>
+/// The numeric parameters of a cost case, which describe the server's state and the request. The tree is a single chain of nested znodes,
+/// with the leaves as children of the deepest one.
+/// </summary>
 internal enum Dimension
 {
-    /// <summary>The levels above the leaves.</summary>
+    /// <summary>The number of nested znodes above the leaves.</summary>
     Depth,
-    /// <summary>The length of the name of the top level, which every path contains.</summary>
+    /// <summary>The name length of the top-level znode. That name is part of every path.</summary>
     TopNameBytes,
     Leaves,
     LeafNameBytes,
@@ -36,11 +42,11 @@ internal enum Dimension
     Ephemeral,
     /// <summary>The number of entries in a leaf's ACL, in addition to the client's own.</summary>
     AclEntries,
-    /// <summary>1 if these entries are addresses, 0 if they are users.</summary>
+    /// <summary>1 if the additional ACL entries use the ip scheme, 0 if they use the digest scheme.</summary>
     IpEntries,
     /// <summary>1 if each leaf has a different ACL.</summary>
     DistinctAcls,
-    /// <summary>1 if that ACL does not let the watchers read.</summary>
+    /// <summary>1 if the leaves' ACL denies read access to the watching clients.</summary>
     Private,
     /// <summary>The number of identities that the client has, in addition to its IP address.</summary>
     Identities,
@@ -49,11 +55,11 @@ internal enum Dimension
     QuotaTextBytes,
     Watchers,
     WatcherIdentities,
-    /// <summary>The levels that each watcher watches, from the first leaf up.</summary>
+    /// <summary>How many znodes each watching client watches: the first leaf, then its parent, and so on toward the root.</summary>
     WatchedLevels,
     /// <summary>0 for persistent watches, 1 for recursive ones, 2 for one-shot watches.</summary>
     WatchKind,
-    /// <summary>How many times the default limit on list size is halved.</summary>
+    /// <summary>How many times the default size limits for list replies and multiRead replies are halved.</summary>
     ListLimitShift,
     OperationCount,
     /// <summary>The operations' target: 0 for the first leaf, 1 for each leaf in turn, 2 for their parent, 3 for a missing znode.</summary>
@@ -69,7 +75,7 @@ internal sealed class CostCase(CostRequest request, int[] values)
 {
     public static readonly Dimension[] Dimensions = Enum.GetValues<Dimension>();
 
-    /// <summary>Creates a case in which all other dimensions have their least value.</summary>
+    /// <summary>Creates a case with the given dimension values, and every other dimension at its minimum.</summary>
     public CostCase(CostRequest request, params (Dimension Dimension, int Value)[] values)
         : this(request, Array.ConvertAll(Dimensions, dimension => Math.Max(
             RangeOf(dimension).Least, Array.Find(values, pair => pair.Dimension == dimension).Value)))
@@ -83,7 +89,9 @@ internal sealed class CostCase(CostRequest request, int[] values)
     /// <summary>The length of a leaf's path, roughly.</summary>
     public long PathBytes => this[Dimension.TopNameBytes] + 2L * this[Dimension.Depth] + this[Dimension.LeafNameBytes] + 8;
 
-    /// <summary>An estimate of the bytes that build the state and make the request. The time of a trial grows with it.</summary>
+    /// <summary>
+    /// An estimate of the request bytes needed to build this case's state and send its request. It predicts how long a trial takes.
+    /// </summary>
     public long Size
     {
         get
@@ -130,7 +138,7 @@ internal sealed class CostCase(CostRequest request, int[] values)
     /// <summary>Returns the case with another request.</summary>
     public CostCase With(CostRequest other) => new(other, values);
 
-    /// <summary>Returns the request, and the dimensions that are above their least value.</summary>
+    /// <summary>Formats the request kind, and every dimension that is above its minimum.</summary>
     public override string ToString() => string.Join(", ", Dimensions.Where(dimension => this[dimension] != RangeOf(dimension).Least)
         .Select(dimension => string.Create(CultureInfo.InvariantCulture, $"{dimension} {this[dimension]}")).Prepend($"{request}"));
 }

@@ -17,7 +17,9 @@ internal sealed class CostSearch(ulong seed, long sizeMax)
     private readonly Dictionary<(CostRequest, Func<Cost, double>), Cost> _worst = [];
 
     /// <summary>Runs trials, and stops at the first that exceeds its budget.</summary>
-    /// <returns>That trial's cost, with irrelevant dimensions minimized; null if all trials stayed within budget.</returns>
+    /// <returns>
+    /// The cost of the over-budget case, after shrinking the dimensions that do not contribute; null if all trials stayed within budget.
+    /// </returns>
     public Cost? Run(int trials)
     {
         for (var trial = 0; trial < trials; trial++)
@@ -32,7 +34,10 @@ internal sealed class CostSearch(ulong seed, long sizeMax)
         return null;
     }
 
-    /// <summary>Returns the worst case of each request, the worst first, without the dimensions that hardly matter.</summary>
+    /// <summary>
+    /// Returns the worst case found for each request kind, worst first. A dimension is reset to its minimum if the case still reaches 99%
+    /// of its score.
+    /// </summary>
     public IEnumerable<Cost> Worst(Func<Cost, double> objective) => _worst.Values.OrderByDescending(objective)
         .DistinctBy(static cost => cost.Case.Request).Select(cost => Simplified(cost, other => objective(other) >= 0.99 * objective(cost)));
 
@@ -44,7 +49,10 @@ internal sealed class CostSearch(ulong seed, long sizeMax)
         return cost;
     }
 
-    /// <summary>Mutates a known case, or sometimes draws a new one: a hidden cost often needs several large dimensions together.</summary>
+    /// <summary>
+    /// Picks the next case: usually a mutation of a known worst case, and sometimes a fresh random one, because a hidden cost often appears
+    /// only when several dimensions are large together.
+    /// </summary>
     private CostCase Draw()
     {
         var isFresh = !_worst.TryGetValue((Any(Requests), Any(Objectives)), out var known) || _random.Below(3) == 0;
@@ -54,7 +62,7 @@ internal sealed class CostSearch(ulong seed, long sizeMax)
                 drawn = Varied(drawn, dimension);
         while (drawn.Size > sizeMax)
         {
-            // Try halving a few dimensions and keep the smallest case, so that cheap dimensions stay large.
+            // The case is too large. Of eight random dimensions, halve the one that shrinks it most, so that cheap dimensions stay large.
             var halved = Enumerable.Range(0, 8).Select(_ => Any(CostCase.Dimensions)).Select(cut => drawn.With(cut, drawn[cut] / 2));
             drawn = halved.Prepend(drawn).MinBy(static smaller => smaller.Size)!;
         }

@@ -3,7 +3,9 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Simulation.Costs;
 
-/// <summary>A single server whose disk keeps nothing, and whose clients only count what they receive.</summary>
+/// <summary>
+/// A harness that runs a standalone server for cost measurements. Disk writes are discarded, and replies are only counted.
+/// </summary>
 internal sealed class CostServer
 {
     private readonly Driver<Ports> _driver;
@@ -20,7 +22,8 @@ internal sealed class CostServer
 
         public void Close(ConnectionId connection) => server._completions.Enqueue((InputKind.ClientClosed, connection.Value));
 
-        public void Throttle(ConnectionId connection, bool isThrottled) { }   // each client has one request at a time
+        // No throttling is needed, because each client sends one request at a time.
+        public void Throttle(ConnectionId connection, bool isThrottled) { }
 
         public void Disk(in Effect request, ReadOnlySpan<byte> bytes) =>
             server._completions.Enqueue((InputKind.DiskDone, request.Ticket.Value));
@@ -30,7 +33,8 @@ internal sealed class CostServer
     {
         // Disable snapshots. Their cost is amortized over the preceding log, and must not be charged to the measured request.
         var settings = new Settings { EnforceQuota = true, SnapshotEveryEntries = int.MaxValue, SnapshotEveryBytes = long.MaxValue };
-        var unwindowed = limits with { WriteWindowFloor = int.MaxValue };   // the worst case: a fast disk has opened the window
+        // Lift the write window, which limits the writes in flight. That is the worst case, which a server with a fast disk reaches.
+        var unwindowed = limits with { WriteWindowFloor = int.MaxValue };
         _driver = new(new(settings, unwindowed, seed: 1, NullTrace.Instance), new(this));
         Deliver(InputKind.Tick, 0, []);
     }

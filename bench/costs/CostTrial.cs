@@ -9,7 +9,7 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Simulation.Costs;
 
 /// <summary>
-/// One case on a real server: it builds the state, makes the request, and compares the work with the budget
+/// Runs one cost case on a real server: builds the state, sends the request, and compares the work that it causes with its budget
 /// (kernel/docs/design/limits.md#work).
 /// </summary>
 internal sealed class CostTrial
@@ -57,8 +57,8 @@ internal sealed class CostTrial
         is CostRequest.SetData or CostRequest.Check or CostRequest.Delete or CostRequest.CreateAndDelete or CostRequest.SetQuota;
 
     /// <summary>
-    /// Sends the request twice, and returns the cost that uses more of its budget. Only the first request is credited with the work of
-    /// building the state, so a repeatable request must stay within its own budget.
+    /// Sends the request twice, and returns the cost that uses the larger share of its budget. Only the first budget includes credit for
+    /// the work of creating the watches and ephemerals, so a cost that can be repeated cannot hide behind that credit.
     /// </summary>
     public Cost Measure()
     {
@@ -81,16 +81,19 @@ internal sealed class CostTrial
 
     private long IdentitiesOf(Dimension dimension) => (_case[dimension] + 1) * IdentityBytes;
 
-    /// <summary>Returns the size of the identities that auth entries stand for.</summary>
+    /// <summary>Returns the bytes added when the request's "auth" ACL entries are expanded into the client's identities.</summary>
     private long Expansion() => _case.Request is CostRequest.CreateAndDelete or CostRequest.SetAcl
         ? Math.Min(Operations * IdentitiesOf(Dimension.Identities) * _case[Dimension.AuthEntries], Machine.ExpansionBytesMax) : 0;
 
-    /// <summary>Returns the allowance for access decisions: each different ACL that the request meets may be read once.</summary>
+    /// <summary>Returns the extra work budget for ACL checks: each distinct ACL that the request touches may be read once.</summary>
     private long ForAcls() => (_case[Dimension.DistinctAcls] == 1 ? Math.Min(Operations, _case[Dimension.Leaves]) : 1) * AclBytes();
 
     private long AclBytes() => (_case[Dimension.AclEntries] + 2L) * (AclEntryBytes + Item) * 2;
 
-    /// <summary>Returns the allowance for persistent watches: each may be compared with each event, and its client with the ACL.</summary>
+    /// <summary>
+    /// Returns the extra work budget for persistent watches. Each watch may be matched against each change, and the watching client checked
+    /// against the znode's ACL.
+    /// </summary>
     private long ForWatches()
     {
         if (_case.Request < CostRequest.SetData || _case[Dimension.WatchKind] == 2)
@@ -101,7 +104,7 @@ internal sealed class CostTrial
         return Math.Min(changes * watcher * _case[Dimension.Watchers], WatchTrigger.WorkMax + _paidForWatches);
     }
 
-    /// <summary>Returns the allowance of getEphemerals, which may look at each ephemeral of its session.</summary>
+    /// <summary>Returns the extra work budget for getEphemerals, which may scan every ephemeral of its session.</summary>
     private long ForEphemerals() => _case.Request == CostRequest.GetEphemerals
         ? _case[Dimension.Ephemeral] * _case[Dimension.Leaves] * (2 * Item + _case.PathBytes) : 0;
 
@@ -216,7 +219,8 @@ internal sealed class CostTrial
         }
         writer.Int(_case[Dimension.AuthEntries]);
         for (var i = 0; i < _case[Dimension.AuthEntries]; i++)
-            WriteEntry(writer, Permissions.All | (Permissions)(i << 5), "auth", "");   // unknown bits keep the entries different
+            // Undefined permission bits make the entries distinct, so that the server cannot deduplicate them.
+            WriteEntry(writer, Permissions.All | (Permissions)(i << 5), "auth", "");
     }
 
     private string Target(int operation) => _case[Dimension.Target] switch

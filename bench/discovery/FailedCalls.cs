@@ -2,10 +2,14 @@ using System.CommandLine;
 
 namespace Quorate.Bench.Discovery;
 
-/// <summary>Counts the calls to a service that fail while its instances or the registry are disturbed.</summary>
+/// <summary>
+/// A service discovery benchmark that counts the failed calls to a service while its instances or the Quorate registry fail or restart.
+/// </summary>
 internal static class FailedCalls
 {
-    /// <summary>Longer than the session timeout of the instances, so that the registry has reacted.</summary>
+    /// <summary>
+    /// How long to keep measuring after a fault. It exceeds the instances' session timeout, so that the registry has time to react.
+    /// </summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(20);
 
     public static Task<int> Run(string[] arguments)

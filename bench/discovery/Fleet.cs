@@ -5,8 +5,11 @@ using Microsoft.Extensions.Hosting;
 
 namespace Quorate.Bench.Discovery;
 
-/// <summary>A server, four instances of a service, and two callers: HttpClient, and HAProxy with quorate dns.</summary>
-/// <param name="quorate">The command quorate.</param>
+/// <summary>
+/// The deployment that the discovery benchmark runs: a Quorate server, four instances of a service, and two callers. One caller uses
+/// HttpClient with service discovery, and the other goes through HAProxy and <c>quorate dns</c>.
+/// </summary>
+/// <param name="quorate">The path of the quorate executable.</param>
 /// <param name="port">The first of 20 free ports.</param>
 /// <param name="cancel">Ends every wait.</param>
 internal sealed class Fleet(string quorate, int port, CancellationToken cancel) : IAsyncDisposable
@@ -29,7 +32,7 @@ internal sealed class Fleet(string quorate, int port, CancellationToken cancel) 
 
     private string Server => $"127.0.0.1:{port}";
 
-    /// <summary>Starts everything. Returns when both callers have used all instances.</summary>
+    /// <summary>Starts the server, the service instances and the callers. Returns once both callers have reached every instance.</summary>
     public async Task Start()
     {
         StartEnsemble();
@@ -140,7 +143,8 @@ internal sealed class Fleet(string quorate, int port, CancellationToken cancel) 
         await _host.StartAsync(cancel);
         var clients = _host.Services.GetRequiredService<IHttpClientFactory>();
 
-        // HAProxy answers 503 until its first DNS lookup, so wait for that. A restarted HttpClient must succeed immediately.
+        // HAProxy answers 503 until its first DNS lookup, so always wait for it. A restarted HttpClient gets no warm-up, because it must
+        // succeed from its first call.
         await Uses(_proxy, warmsUp ? Size : 1);
         await Uses(clients.CreateClient("orders"), warmsUp ? Size : 0);
         (_direct, _proxied) = (new(() => clients.CreateClient("orders")), new(() => _proxy));

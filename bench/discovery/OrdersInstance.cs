@@ -6,7 +6,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace Quorate.Bench.Discovery;
 
-/// <summary>An instance of the service, registered as the guide says. It answers with its port, and misbehaves on request.</summary>
+/// <summary>
+/// One instance of the benchmark's "orders" service. It registers with Quorate, answers each request with its own port number, and can be
+/// told to hang or to become unready.
+/// </summary>
 internal static class OrdersInstance
 {
     public const string Verb = "discovery-instance", HangPath = "/hang", NotReadyPath = "/not-ready";

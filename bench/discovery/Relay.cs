@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Quorate.Bench.Discovery;
 
-/// <summary>Passes connections on to a port of 127.0.0.1, until it is told to drop all bytes as a partition does.</summary>
+/// <summary>A TCP proxy to a loopback port. After <c>Silence</c>, it drops all traffic to simulate a network partition.</summary>
 internal sealed class Relay : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);

@@ -2,13 +2,15 @@ using System.Diagnostics;
 
 namespace Quorate.Bench.Discovery;
 
-/// <summary>A call that has ended.</summary>
+/// <summary>The timing and outcome of one HTTP call to the service.</summary>
 /// <param name="Start">When it began, as a timestamp of <see cref="Stopwatch"/>.</param>
 /// <param name="End">When it ended.</param>
 /// <param name="Instance">The instance that answered; null if the call failed.</param>
 internal readonly record struct Call(long Start, long End, string? Instance);
 
-/// <summary>Begins 100 calls per second, whether or not the earlier ones have ended. It never repeats a call.</summary>
+/// <summary>
+/// An open-loop load generator: it starts 100 HTTP calls per second, whether or not earlier ones have finished, and never retries.
+/// </summary>
 internal sealed class SteadyCaller : IDisposable
 {
     private readonly PeriodicTimer _timer = new(TimeSpan.FromMilliseconds(10));

@@ -6,7 +6,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Bench;
 
-/// <summary>Applies one entry: session, access control, quota, tree, digest, changes for watches, and the reply record.</summary>
+/// <summary>
+/// Measures applying one log entry to the state machine. That covers the session, ACL and quota checks, updating the tree and its digest,
+/// recording changes for watches, and encoding the reply.
+/// </summary>
 public class ApplyBench
 {
     private const int Leaves = 1000, MultiSets = 4;
@@ -55,11 +58,11 @@ public class ApplyBench
     [Benchmark]
     public ErrorCode SetData() => Write(OpCode.SetData, _sets[Next()]);
 
-    /// <summary>A create and the delete that undoes it. The time is for each of the two.</summary>
+    /// <summary>Creates a znode and deletes it again. The reported time is per operation.</summary>
     [Benchmark(OperationsPerInvoke = 2)]
     public ErrorCode CreateAndDelete() => Write(OpCode.Create, _create) | Write(OpCode.Delete, _delete);
 
-    /// <summary>A transaction of four sets. The time is for the transaction.</summary>
+    /// <summary>Applies a multi with four setData operations. The reported time is for the whole multi.</summary>
     [Benchmark]
     public ErrorCode MultiOfFourSets() => Write(OpCode.Multi, _multis[Next()]);
 

@@ -3,7 +3,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Bench;
 
-/// <summary>Files in memory. They grow by doubling, so a million records cost no more than their bytes.</summary>
+/// <summary>
+/// An in-memory disk for benchmarks. Each file is an array that grows by doubling, so an append costs amortized time proportional to its
+/// size.
+/// </summary>
 internal sealed class ArrayDisk
 {
     private const int EntryBytes = 17;

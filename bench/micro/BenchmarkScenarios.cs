@@ -10,8 +10,8 @@ internal static class BenchmarkScenarios
     public const ulong Seeds = 8;
 
     /// <summary>
-    /// Creates a 60 s fault storm on five members, with settings, limits, network, disks and faults drawn from a seed. Ten clients take the
-    /// workloads in turn, and send requests throughout.
+    /// Creates a 60 s fault storm on five members, with settings, limits, network, disks and faults drawn from the seed. Ten clients, with
+    /// workloads assigned round-robin, send requests throughout.
     /// </summary>
     /// <param name="seed">Determines the faults and their times.</param>
     public static Scenario Storm(ulong seed)

@@ -4,7 +4,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Bench;
 
-/// <summary>Decodes and encodes ZooKeeper's frames. Every request pays this cost.</summary>
+/// <summary>Measures decoding requests and encoding replies in ZooKeeper's wire format. Every request pays this cost.</summary>
 public class CodecBench
 {
     private readonly Arena _out = new(64 << 10);

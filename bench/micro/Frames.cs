@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Bench;
 
-/// <summary>Encodes requests as clients do, and names the znodes of all benchmarks.</summary>
+/// <summary>Benchmark helpers that encode client requests and generate znode paths.</summary>
 internal static class Frames
 {
     /// <summary>The number of children in each directory.</summary>
@@ -60,7 +60,7 @@ internal static class Frames
     /// <summary>Returns the path of a directory with <see cref="Fanout"/> znodes. All paths have the same length.</summary>
     public static string Directory(int number) => string.Create(CultureInfo.InvariantCulture, $"/load{number:d7}");
 
-    /// <summary>Returns the path of a znode in its directory.</summary>
+    /// <summary>Returns the full path of the leaf znode with the given number.</summary>
     public static string Leaf(int number) =>
         string.Create(CultureInfo.InvariantCulture, $"{Directory(number / Fanout)}/znode{number % Fanout:d4}");
 

@@ -8,7 +8,7 @@ namespace Quorate.Bench;
 /// <summary>Measures the kernel's work for the journal, without the disk.</summary>
 public class JournalBench
 {
-    /// <summary>The length of an entry that sets 100 bytes: the header of the command and the record.</summary>
+    /// <summary>The body length of a log entry for a 100-byte setData, including the command header.</summary>
     private const int BodyBytes = 180;
     private const int BatchEntries = 64, RecoveredEntries = 100_000;
     private const long SegmentBytes = 64 << 20;
@@ -35,7 +35,7 @@ public class JournalBench
         return checksum;
     }
 
-    /// <summary>Appends a batch, which leads to one write and one flush. The time is for each entry.</summary>
+    /// <summary>Appends a batch of entries, which produces one disk write and one flush. The reported time is per entry.</summary>
     [Benchmark(OperationsPerInvoke = BatchEntries)]
     public ulong AppendAndSubmit()
     {
@@ -63,7 +63,7 @@ public class JournalBench
         }
     }
 
-    /// <summary>Reads and checks the whole journal, as at a start. The time is for each entry.</summary>
+    /// <summary>Reads and verifies the whole journal, as recovery does at startup. The reported time is per entry.</summary>
     [Benchmark(OperationsPerInvoke = RecoveredEntries)]
     public int Recover()
     {

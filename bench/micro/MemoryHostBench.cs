@@ -4,7 +4,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Bench;
 
-/// <summary>Starts an in-memory server, as each test of an application would.</summary>
+/// <summary>Measures starting an in-memory server, which an application's test suite would do for every test.</summary>
 /// <remarks>JIT compilation time is not included.</remarks>
 public class MemoryHostBench
 {
@@ -17,7 +17,7 @@ public class MemoryHostBench
         return ensemble.State;
     }
 
-    /// <summary>Also opens a session.</summary>
+    /// <summary>Starts an in-memory server, and opens a session on it.</summary>
     [Benchmark]
     public int StartAndConnect()
     {

@@ -2,7 +2,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Bench;
 
-/// <summary>Discards everything that is sent. Disk requests succeed when the driver polls for them.</summary>
+/// <summary>
+/// A stand-in for the network and the disk in benchmarks. It counts and discards replies, and queues each disk request for the benchmark to
+/// complete.
+/// </summary>
 internal sealed class NullWorld
 {
     private readonly Queue<DiskTicket> _done = new(64);
@@ -27,7 +30,7 @@ internal sealed class NullWorld
     public bool TryTakeDone(out DiskTicket ticket) => _done.TryDequeue(out ticket);
 }
 
-/// <summary>The ports to <see cref="NullWorld"/>. The driver needs a struct.</summary>
+/// <summary>Adapts <see cref="NullWorld"/> to <c>IPorts</c>. It is a separate type because the driver requires a struct.</summary>
 internal readonly struct NullPorts(NullWorld world) : IPorts
 {
     public void Send(ServerId to, ReadOnlySpan<byte> frame) => Invariant.Broken("an ensemble of one has no peers");

@@ -5,8 +5,8 @@ using Quorate.Kernel;
 namespace Quorate.Bench;
 
 /// <summary>
-/// Runs the whole kernel, from request to reply, without sockets and without a disk. This is the limit of a single server on one core.
-/// Fifty connections with ten requests each are one batch. The time is for each request.
+/// Measures the whole kernel from request to reply, without sockets or a disk. That is an upper bound on a standalone server's throughput
+/// on one core. Each batch has ten requests from each of fifty connections, and the reported time is per request.
 /// </summary>
 public class ServerBench
 {

@@ -3,7 +3,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Bench;
 
-/// <summary>Runs whole simulated worlds with all checkers on one core: a storm, and an ordinary hour.</summary>
+/// <summary>
+/// Measures the simulator's speed on one core with all checkers enabled, for a fault storm and for an hour of normal operation.
+/// </summary>
 public class SimulationBench
 {
     private ulong _seed;

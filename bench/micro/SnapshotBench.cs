@@ -5,7 +5,7 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Bench;
 
-/// <summary>Writes a million znodes to snapshot records, and reads them. The time is for each znode.</summary>
+/// <summary>Measures writing a million znodes to snapshot records, and loading them back. The reported time is per znode.</summary>
 /// <remarks>
 /// During a snapshot, each batch writes at most 16,384 znodes. So the longest step grows by at most this number times the result of
 /// <see cref="Write"/>.
@@ -36,7 +36,7 @@ public class SnapshotBench
         return _tree.Count;
     }
 
-    /// <summary>Allocates the memory of the whole tree.</summary>
+    /// <summary>Loads the snapshot records into a new tree. The measurement includes allocating all of the tree's memory.</summary>
     [Benchmark(OperationsPerInvoke = Znodes)]
     public int Load()
     {
@@ -47,7 +47,7 @@ public class SnapshotBench
         return tree.Count;
     }
 
-    /// <summary>Keeps the records, or discards each one and reuses its buffer.</summary>
+    /// <summary>A snapshot sink that stores the records for the load benchmark, or discards them once <c>Discards</c> is set.</summary>
     private sealed class Records : ISnapshotSink
     {
         private readonly Arena _kept = new(1 << 20, int.MaxValue);

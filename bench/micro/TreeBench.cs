@@ -42,7 +42,7 @@ public class TreeBench
         return slot;
     }
 
-    /// <summary>Creates and deletes a znode. The time is for each of the two.</summary>
+    /// <summary>Creates a znode and deletes it again. The reported time is per operation.</summary>
     [Benchmark(OperationsPerInvoke = 2)]
     public int CreateAndDelete()
     {

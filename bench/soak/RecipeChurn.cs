@@ -1,6 +1,8 @@
 namespace Quorate.Bench.Soak;
 
-/// <summary>One use of each recipe, which must not leak. The soak test and the retention test both repeat these uses.</summary>
+/// <summary>
+/// Short workloads that each use one client recipe once. The soak test and the retention test repeat them to detect leaks.
+/// </summary>
 internal sealed class RecipeChurn(
     QuorateConnection connection, ServiceRegistry registry, TreeCache quietCache, ServiceView quietView, ServiceView busyView)
 {
@@ -9,7 +11,10 @@ internal sealed class RecipeChurn(
     /// <summary>Stalled readers that stay open as long as the connection, to expose any memory that they retain.</summary>
     private readonly List<IAsyncDisposable> _residents = [];
 
-    /// <summary>One use of a recipe. The number is unique, and gives fresh znode names. The token cancels a use that hangs.</summary>
+    /// <summary>
+    /// Uses a recipe once. <paramref name="number"/> differs on every call, to make fresh znode names, and <paramref name="cancel"/> aborts
+    /// a call that hangs.
+    /// </summary>
     public delegate Task Use(RecipeChurn churn, int number, CancellationToken cancel);
 
     public static IReadOnlyDictionary<string, Use> Uses { get; } = new Dictionary<string, Use>

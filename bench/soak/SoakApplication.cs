@@ -7,14 +7,19 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Bench.Soak;
 
-/// <summary>The long-lived application of bench/soak/run. It reports through report.json in its working directory.</summary>
+/// <summary>
+/// The long-running client application of the soak test (bench/soak/run). It writes its statistics to report.json in its working directory.
+/// </summary>
 internal sealed class SoakApplication(QuorateConnection connection, ServiceRegistry registry, QuorateOptions options) : BackgroundService
 {
     public const string Verb = "soak-application";
 
     private const string Ledger = "/ledger", Setting = "/settings/large";
 
-    /// <summary>Large enough to fill the members' fixed buffers during the warm-up, and to make a leak visible within minutes.</summary>
+    /// <summary>
+    /// The size of the configuration value that is rewritten periodically. It is large enough to fill the members' fixed-size buffers
+    /// during the warm-up, and to make a leak visible within minutes.
+    /// </summary>
     private const int SettingBytes = 64 << 10;
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
@@ -38,7 +43,8 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
         builder.AddQuorateClient("quorate", client =>
         {
             client.Tls = tls;
-            client.SessionTimeout = TimeSpan.FromSeconds(40);   // an expiry would clean up leaked watches
+            // Use a long timeout, because a session expiry would clean up leaked watches and so hide the leak.
+            client.SessionTimeout = TimeSpan.FromSeconds(40);
             client.ServiceEndpoint = new("http://10.255.0.1:80");
             client.ServicesCacheDirectory = "cache";
             client.ServicesCacheMaxAge = TimeSpan.FromMinutes(1);
@@ -87,7 +93,10 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
         }
     }
 
-    /// <summary>Increments a counter that nobody else writes. Each value builds on the last, so no later write hides a lost one.</summary>
+    /// <summary>
+    /// Detects lost writes by incrementing a counter that only this process writes. Each value builds on the previous one, so a later write
+    /// cannot hide a lost one.
+    /// </summary>
     private async Task ExtendLedger(CancellationToken cancel)
     {
         var value = await connection.Counter(Ledger).AddAsync(1, cancel);

@@ -19,7 +19,7 @@ internal static class Calibration
 
     private static readonly byte[] Message = new byte[100];
 
-    /// <summary>A kind of request: its counted work in kB, and its time in µs.</summary>
+    /// <summary>The measurement for one kind of request: the work that the kernel counted, in kB, and the elapsed time, in µs.</summary>
     private readonly record struct Sample(string Name, double Work, double Time);
 
     public static int Run()
@@ -37,7 +37,10 @@ internal static class Calibration
 
     private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Fits time = input + work × counted by least relative squares, so that small requests count as well.</summary>
+    /// <summary>
+    /// Fits the line time = input + work × kB to the samples. It minimizes the squared relative error, so that large requests do not
+    /// dominate the fit.
+    /// </summary>
     private static (double Input, double Work) Fit(List<Sample> samples)
     {
         double Sum(Func<Sample, double> term) => samples.Sum(sample => term(sample) / (sample.Time * sample.Time));
@@ -89,7 +92,8 @@ internal static class Calibration
     }
 
     /// <summary>
-    /// Returns the time to write a message to a socket and read it, and the further time to wake a thread that waits for it, in µs.
+    /// Measures two costs over loopback, in µs: sending and receiving one message (Send), and the extra time to wake a thread that is
+    /// blocked waiting for it (Batch).
     /// </summary>
     private static (double Send, double Batch) Sockets()
     {
@@ -113,7 +117,9 @@ internal static class Calibration
         return (send, Math.Max(0, roundTrip / 2 - send));
     }
 
-    /// <summary>Returns the time of an action in the best round, in µs.</summary>
+    /// <summary>
+    /// Runs the action <paramref name="count"/> times per round, and returns the mean time per call of the fastest round, in µs.
+    /// </summary>
     private static double Best(int count, Action action) => Enumerable.Range(0, Rounds).Min(_ =>
     {
         var begun = Stopwatch.GetTimestamp();

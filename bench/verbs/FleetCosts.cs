@@ -4,7 +4,9 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Bench;
 
-/// <summary>Simulates fleets of 1,000 to 10,000 sessions with an ephemeral znode and a watch each, and prints their load.</summary>
+/// <summary>
+/// Simulates 1,000 to 10,000 client sessions, each with one ephemeral znode and one watch, and prints the cluster's load per session.
+/// </summary>
 internal static class FleetCosts
 {
     private static readonly int[] Sizes = [1000, 2000, 5000, 10_000];

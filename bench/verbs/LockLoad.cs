@@ -4,7 +4,10 @@ using System.Globalization;
 
 namespace Quorate.Bench;
 
-/// <summary>Workers that take and release locks without a pause. compare/CuratorLocks.java does the same with Curator.</summary>
+/// <summary>
+/// A lock throughput benchmark, whose workers acquire and release locks in a tight loop. compare/CuratorLocks.java does the same with
+/// Curator.
+/// </summary>
 internal sealed class LockLoad(bool hasFreshKeys)
 {
     private long _keys, _locks;

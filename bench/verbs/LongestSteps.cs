@@ -144,7 +144,7 @@ internal sealed partial class LongestSteps
         Settle();
     }
 
-    /// <summary>steps [part of a name]</summary>
+    /// <summary>Runs the <c>steps [FILTER]</c> subcommand, which measures every case whose name contains FILTER.</summary>
     public static int Run(string[] arguments)
     {
         Console.WriteLine("| request | ms |");
@@ -230,7 +230,7 @@ internal sealed partial class LongestSteps
         _longest = took > _longest ? took : _longest;
     }
 
-    /// <summary>The CPU time of this thread, which other processes do not lengthen.</summary>
+    /// <summary>Returns this thread's CPU time. Unlike wall time, it excludes the time during which other processes run.</summary>
     private static TimeSpan ThreadTime()
     {
         const int threadCpuTime = 3;
@@ -283,7 +283,7 @@ internal sealed partial class LongestSteps
         writer.Int(1);
     });
 
-    /// <summary>Sets watches on the existence of znodes that do not exist.</summary>
+    /// <summary>Builds a setWatches request that sets exists watches on <paramref name="count"/> nonexistent znodes.</summary>
     private static byte[] SetWatches(int first, int count) => Frames.Request(OpCode.SetWatches, writer =>
     {
         writer.Long(long.MaxValue);

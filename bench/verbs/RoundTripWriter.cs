@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Quorate.Bench;
 
-/// <summary>A writer of <c>compare/roundtrips</c> with the .NET client: <c>writer SERVERS PATH TIMEOUT_MS</c>.</summary>
+/// <summary>
+/// The .NET client's write loop for <c>compare/roundtrips</c>. It creates numbered znodes, and prints each number that is acknowledged.
+/// Usage: <c>writer SERVERS PATH TIMEOUT_MS</c>.
+/// </summary>
 internal static class RoundTripWriter
 {
     public static async Task<int> Run(string[] args)

@@ -6,7 +6,7 @@ namespace Quorate.Bench;
 /// <summary>Searches for the requests that cost a server the most work, and prints the worst five.</summary>
 internal static class WorstCases
 {
-    /// <summary>work [TRIALS [KIB [SEED]]]. The exit code is 1 if a request exceeds its budget.</summary>
+    /// <summary>Runs the <c>work [TRIALS [KIB [SEED]]]</c> subcommand. The exit code is 1 if a request exceeds its work budget.</summary>
     public static int Run(string[] arguments)
     {
         int Argument(int at, int otherwise) => at < arguments.Length ? int.Parse(arguments[at], CultureInfo.InvariantCulture) : otherwise;

@@ -29,7 +29,9 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private const string SetAsideName = "set-aside", ManifestName = "manifest";
     private const int TriesPerLine = 200;
 
-    /// <summary>The space beyond its length that a segment may keep, because a file system rounds up to its blocks.</summary>
+    /// <summary>
+    /// How much allocated space a segment may keep beyond its length. Some is unavoidable, because file systems allocate whole blocks.
+    /// </summary>
     private const int SpareBytesMax = 64 << 10;
 
     private static readonly TimeSpan DescriptorWait = TimeSpan.FromMilliseconds(50);
@@ -37,18 +39,22 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];
     private readonly ConcurrentDictionary<DiskFile, long> _lengths = [];   // the known minimum length of each open file
     private readonly ConcurrentDictionary<ulong, DeletedFiles> _deletedByDevice = [];
-    private readonly Lock _settingAside = new();   // files of different threads share the folder
-    private volatile SegmentPadding? _padding;   // of the newest segment
+    private readonly Lock _settingAside = new();   // several disk threads copy files into the same set-aside directory
+    private volatile SegmentPadding? _padding;   // pads the newest journal segment
     private volatile Exception? _failedFlush;   // the first failure that may affect other files
     private volatile bool _hasWritten;
 
     /// <summary>
-    /// The locked directories. No file is created while a different directory is at their path, because remounting would hide it.
+    /// The directories that this server has locked. No file is created while a different directory is at one of their paths (after an
+    /// unmount, for example), because remounting the volume would hide that file.
     /// </summary>
     public DataFolder? Folders { get; init; }
 
-    /// <summary>Checks that recovery can bypass the page cache. A new member has nothing to recover, so it only logs a warning.</summary>
-    /// <exception cref="StartRefusedException">It cannot, and there are files to recover.</exception>
+    /// <summary>
+    /// Checks that the page cache can be dropped, so that recovery reads what is really on disk. If it cannot, a new member only logs a
+    /// warning, because it has nothing to recover yet.
+    /// </summary>
+    /// <exception cref="StartRefusedException">The page cache cannot be dropped, and there are files to recover.</exception>
     public void CheckCacheControl()
     {
         if (!OperatingSystem.IsLinux())
@@ -119,7 +125,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         try
         {
             RefuseAfterFailure();
-            // A file without a handle was not written since the start. It needs no flush, unless an earlier process left it unflushed.
+            // Open the file even if this process has not written to it: an earlier process may have left it unflushed.
             if (Open(file) is not { } handle)
                 return DiskOutcome.Done;
             var begun = Stopwatch.GetTimestamp();
@@ -204,7 +210,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         _open.Clear();
     }
 
-    /// <summary>Writes files in the format of <see cref="IDisk.List"/>.</summary>
+    /// <summary>Encodes the given file list in the format of <see cref="IDisk.List"/>.</summary>
     public static void Encode(List<(DiskFile File, long Length)> files, Arena into)
     {
         foreach (var (file, length) in files)
@@ -226,17 +232,22 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     };
 
     /// <summary>Returns the path of an open file that another program has deleted or moved; null if there is none.</summary>
-    /// <remarks>Writes to such a file succeed. <see cref="Drop"/> forgets a handle before it deletes, so that is checked last.</remarks>
+    /// <remarks>
+    /// Writes to such a file still succeed, so no error reveals the loss. A concurrent <see cref="Drop"/> is not reported: it unregisters
+    /// the handle before it deletes the file, and this method finishes by checking that the handle is still registered.
+    /// </remarks>
     public string? FindLost() => FindOpen((file, _) => !File.Exists(PathOf(file)));
 
     /// <summary>
-    /// Like <see cref="FindLost"/>, for a replaced file. Snapshots are exempt, because a copy is as good as the original.
+    /// Returns the path of an open file that another program has replaced; null if there is none. Snapshots are not checked, because a copy
+    /// of a snapshot is as good as the original.
     /// </summary>
     public string? FindReplaced() =>
         FindOpen((file, handle) => file.Kind != DiskFileKind.Snapshot && FileStatus.IsReplaced(PathOf(file), handle.DangerousGetHandle()));
 
     /// <summary>
-    /// Like <see cref="FindLost"/>, for a truncated file. Also checks the segment header, because a later write restores the length.
+    /// Returns the path of an open file that another program has truncated; null if there is none. A later write restores the length of the
+    /// newest segment, so that segment also counts as truncated if its first byte reads as zero.
     /// </summary>
     public string? FindTruncated() => FindOpen((file, handle) =>
     {
@@ -256,7 +267,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         .Where(it => !it.Key.IsSetAside && matches(it.Key, it.Value) && _open.GetValueOrDefault(it.Key) == it.Value)
         .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
 
-    /// <summary>Returns the file with a name; null if it is not a file of a member.</summary>
+    /// <summary>Parses the given file name; null if it is not the name of one of a member's data files.</summary>
     public static DiskFile? FileOf(string name) => name.Split('-') switch
     {
         ["superblock"] => new DiskFile(DiskFileKind.Superblock, 0),
@@ -278,10 +289,10 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         }
         catch (IOException e) when (e is FileNotFoundException || (e is DirectoryNotFoundException && file.IsSetAside))
         {
-            return null;   // File.Exists would also answer false for a file that cannot be examined
+            return null;   // Catch the exception instead of calling File.Exists, which also returns false for an inaccessible file.
         }
-        // The page cache may contain data that an earlier process could not flush. A snapshot may be read from it: it is large, and was
-        // flushed before the superblock referred to it.
+        // Drop the file's cached pages, which may hold data that an earlier process failed to flush. Snapshots keep their cached pages:
+        // they are large, and were flushed before the superblock referred to them.
         if (file.Kind != DiskFileKind.Snapshot)
             FileSync.ForgetCached(handle, path);
         (_open[file], _lengths[file]) = (handle, RandomAccess.GetLength(handle));
@@ -292,7 +303,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     {
         if (Folders?.FindLost() is { } problem)
             throw DiskErrors.WrongPlace(problem);
-        DeletedOnDeviceOf(file).CloseAll();   // the file may need the space of deleted ones
+        DeletedOnDeviceOf(file).CloseAll();   // frees the space of deleted files, which the new file may need
         if (file.Kind == DiskFileKind.Journal)
             ReleaseReserved();
         if (file.IsSetAside)
@@ -317,7 +328,8 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     }
 
     /// <summary>
-    /// Frees the unused preallocated blocks past the end of each segment. This covers earlier runs, whose segments recovery has opened.
+    /// Frees the unused preallocated blocks past the end of each open segment. That includes segments written before the last restart,
+    /// because recovery has opened them.
     /// </summary>
     private void ReleaseReserved()
     {
@@ -338,7 +350,10 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         return true;
     });
 
-    /// <summary>Calls a function that needs a new file descriptor. Waits if there is none.</summary>
+    /// <summary>
+    /// Calls <paramref name="act"/>, which opens a file, and retries while the process is out of file descriptors. Before the first write
+    /// to disk, it throws instead of retrying.
+    /// </summary>
     private T WithDescriptor<T>(string path, Func<string, T> act)
     {
         for (var tries = 0; ; tries++)
@@ -384,7 +399,10 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     public static List<string> SetAsideFolders(string dataFolder, string logFolder) =>
         [.. new[] { dataFolder, logFolder }.Distinct().Select(static it => Path.Combine(it, SetAsideName)).Where(Directory.Exists)];
 
-    /// <summary>Returns the journal's folder for a data folder. Files set aside must not be mixed with the member's own journal.</summary>
+    /// <summary>
+    /// Returns the directory of the journal that belongs to <paramref name="dataFolder"/>. For a set-aside directory, that is the log
+    /// directory's own set-aside subdirectory if it exists, so that set-aside files are not mixed with the live journal.
+    /// </summary>
     public static string LogFolderBeside(string dataFolder, string logFolder)
     {
         if (new DirectoryInfo(dataFolder).Name != SetAsideName)
@@ -396,7 +414,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private static DiskFile? SetAsideFileOf(string name) =>
         name == ManifestName ? new(DiskFileKind.SetAsideManifest, 0) : FileOf(name)?.ToSetAside();
 
-    // The length of a symbolic link would make its file look short. A link without a target, or a folder, is an error.
+    // Resolve symbolic links, because a link's own length would make the file look truncated. Throws for a dangling link or a directory.
     private static long LengthOf(string path) =>
         new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path).Length;
 

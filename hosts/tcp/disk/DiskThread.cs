@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// A thread that waits for the disk. It executes the kernel's requests in order and queues an input for each outcome. So a flush
-/// completes after all earlier writes.
+/// A thread for blocking disk I/O. It executes the kernel's disk requests in order, so a flush completes after all earlier writes, and it
+/// passes each result back to the kernel as an input.
 /// </summary>
 /// <remarks>
 /// The kernel does the group commit: one flush is outstanding, and all writes that arrive in the meantime belong to the next. This thread
@@ -37,10 +37,12 @@ internal sealed class DiskThread
 
     public void Start() => _thread.Start();
 
-    /// <summary>Adds a request for the next <see cref="Submit"/>. Its outcome becomes an input. Kernel thread only.</summary>
+    /// <summary>
+    /// Buffers a disk request until the next <see cref="Submit"/>. The result reaches the kernel as an input. Kernel thread only.
+    /// </summary>
     public void Begin(in Effect request, ReadOnlySpan<byte> bytes)
     {
-        // A read gets its buffer here too, because only the kernel thread can report a lack of memory.
+        // Rent the buffer here even for a read, because only the kernel thread can report an out-of-memory error.
         var buffer = request.Kind is EffectKind.DiskWrite or EffectKind.DiskRead ? ArrayPool<byte>.Shared.Rent(request.Place.Length) : null;
         bytes.CopyTo(buffer);
         _unsubmitted.Add(new(request.Kind, request.Ticket, request.Place, buffer));
@@ -75,7 +77,10 @@ internal sealed class DiskThread
         _requests.Poller?.Finish();
     }
 
-    /// <summary>Executes the first request, with the adjacent writes after it. Returns the number of requests.</summary>
+    /// <summary>
+    /// Executes the first request. If it is a write, the contiguous writes that follow are merged into it. Returns the number of requests
+    /// executed.
+    /// </summary>
     private int Serve(ReadOnlySpan<DiskRequest> requests)
     {
         ref readonly var request = ref requests[0];

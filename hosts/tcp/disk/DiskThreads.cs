@@ -1,20 +1,24 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// The threads that wait for the disks: one for the journal, one for snapshots, and one for the other files. So neither a commit nor a vote
-/// waits behind the flush of a snapshot. The kernel needs an order only among the requests for one file.
+/// The disk I/O threads: one for the journal, one for snapshots, and one for the other files, so that neither a commit nor a vote waits for
+/// a snapshot flush. This is safe because the kernel relies on ordering only among requests for the same file.
 /// </summary>
-/// <remarks>The superblock cannot share the journal's thread, because it is on the snapshot disk.</remarks>
+/// <remarks>The superblock is on the same disk as the snapshots, so writing it on the journal's thread could stall commits.</remarks>
 internal sealed class DiskThreads(IDisk disk, Mailbox<QueuedInput> mailbox)
 {
     /// <summary>
-    /// Uses a poller, because every write wakes this thread, and a .NET event would often wake it while the signaller still holds a lock.
+    /// The journal's thread, which every write wakes. It waits in a poller, because a .NET event would often wake it while the signalling
+    /// thread still holds a lock, and it would block again.
     /// </summary>
     private readonly DiskThread _journal = new(disk, mailbox, OperatingSystem.IsLinux() ? new SocketPoller() : null);
 
     private readonly DiskThread _snapshots = new(disk, mailbox), _others = new(disk, mailbox);
 
-    /// <summary>The file of the last read that was requested. Recovery has one read outstanding at a time. Kernel thread only.</summary>
+    /// <summary>
+    /// The file that the latest read request was for. Recovery issues one read at a time, so this is the file that it is reading. Kernel
+    /// thread only.
+    /// </summary>
     public DiskFile LastRead { get; private set; }
 
     public void Start()

@@ -48,7 +48,7 @@ internal readonly partial struct FileStatus
     [LibraryImport("libc", EntryPoint = "getegid")]
     public static partial uint UserGroup();
 
-    /// <summary>Whether a group is a supplementary one of this process. Not supported on Windows.</summary>
+    /// <summary>Whether the given group is one of this process's supplementary groups. Not supported on Windows.</summary>
     public static bool IsInGroup(uint group)
     {
         var groups = new uint[Groups(0, [])];
@@ -73,7 +73,7 @@ internal readonly partial struct FileStatus
         }
         catch (EntryPointNotFoundException)
         {
-            return null;   // an old C library
+            return null;   // the C library is too old to have statx
         }
     }
 

@@ -37,7 +37,10 @@ internal static partial class FileSync
             throw new FlushFailedException(Failure(path));
     }
 
-    /// <summary>Waits until the device has stored the names in a folder. Windows cannot flush folders, but journals them.</summary>
+    /// <summary>
+    /// Flushes the given directory, so that its entries are durable. Does nothing on Windows, which cannot flush a directory but journals
+    /// directory changes.
+    /// </summary>
     /// <exception cref="IOException">The device may not have stored the names.</exception>
     public static void FlushFolder(string path)
     {
@@ -51,7 +54,9 @@ internal static partial class FileSync
     /// <exception cref="IOException">The folder cannot be opened.</exception>
     public static SafeFileHandle OpenFolder(string path) => Opened(path, OperatingSystem.IsLinux() ? CloseOnExecOnLinux : ReadOnly);
 
-    /// <summary>Opens a file or a folder only to refer to it, which needs no permission on it. Linux only.</summary>
+    /// <summary>
+    /// Opens a file or directory with O_PATH: the handle only identifies it, so no permission on it is needed. Linux only.
+    /// </summary>
     /// <exception cref="IOException">It cannot be opened.</exception>
     public static SafeFileHandle OpenPath(string path) => Opened(path, CloseOnExecOnLinux | PathOnlyOnLinux);
 
@@ -85,7 +90,7 @@ internal static partial class FileSync
     /// <exception cref="IOException">The file was not renamed, or a power failure may undo it.</exception>
     public static void Rename(string from, string to, bool replaces)
     {
-        // Within a folder this is a single rename. Between file systems .NET would copy the file without a flush.
+        // File.Move is safe here: within one directory it is a single rename. Across file systems it would copy without flushing.
 #pragma warning disable RS0030
         SafePaths.InFolder(to, name => File.Move(Path.Join(Path.GetDirectoryName(name), Path.GetFileName(from)), name, replaces));
 #pragma warning restore RS0030
@@ -111,8 +116,8 @@ internal static partial class FileSync
     }
 
     /// <summary>
-    /// Copies a file within its file system, durably, and completely or not at all. The copy of a file that no longer changes is a hard
-    /// link where the system allows it, which takes neither time nor space.
+    /// Copies a file within its file system, atomically and durably. Unless <paramref name="mayChange"/> is set, the copy is a hard link
+    /// where the OS allows one, which takes no time or space.
     /// </summary>
     /// <exception cref="IOException">The copy does not exist, or may be lost after a power failure.</exception>
     public static void Copy(string from, string to, bool mayChange)

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Keeps a server's files accessible to the directory's owner and, on a volume, to its group.</summary>
+/// <summary>
+/// Keeps a server's files accessible to the owner of their directory, and also to its group if the directory is a group-owned container
+/// volume.
+/// </summary>
 internal static partial class FolderAccess
 {
     private const UnixFileMode GroupsFile = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
@@ -15,8 +18,8 @@ internal static partial class FolderAccess
     public static long? FreeBytes(string folder) =>
         new DriveInfo(Path.GetFullPath(folder)) is { TotalSize: > 0 } drive ? drive.AvailableFreeSpace : null;
 
-    /// <summary>Refuses a folder in which this user may not create files, or not change those of the server.</summary>
-    /// <remarks>Otherwise the server might start, and stop days later when it first changes such a file.</remarks>
+    /// <summary>Rejects a directory in which the current user cannot create files or modify the server's existing files.</summary>
+    /// <remarks>Without this check the server might start, and then exit days later when it first modifies such a file.</remarks>
     /// <param name="folder">The full path.</param>
     /// <param name="key">The configuration key of the folder.</param>
     /// <exception cref="StartRefusedException">A permission is missing. The message has the command that gives it.</exception>
@@ -30,7 +33,9 @@ internal static partial class FolderAccess
             RefuseUnwritable(folder, key);
     }
 
-    /// <summary>Refuses a folder in which root would create files that the user of the server could not use.</summary>
+    /// <summary>
+    /// Rejects running as root in the given directory if the server's own user could not use the files that root creates there.
+    /// </summary>
     private static void RefuseUnusableFilesOfRoot(string folder, FileStatus status, string key)
     {
         if (status.Owner != Root)
@@ -64,9 +69,9 @@ internal static partial class FolderAccess
         if (denied is null)
             return;
         if (denied != folder)
-            DataFolder.RefuseLinks(folder);   // chown would not change the target of a link
+            DataFolder.RefuseLinks(folder);   // report symlinks first, because the suggested chown would not change their targets
 
-        // Without the permission x, only the names can be read.
+        // Read permission is enough to list the entries' names, even without execute permission on the directory.
         string?[] names = Access(folder, Read) != 0 ? [] : [.. Directory.EnumerateDirectories(folder).Select(Path.GetFileName)];
         var other = Array.Find(names, static name => name is not ("lost+found" or "version-2" or "set-aside" or ['.', ..]));
         var hasZooKeeperFolder = names.Contains("version-2");
@@ -92,7 +97,8 @@ internal static partial class FolderAccess
 
     /// <summary>Rejects creating a directory that would belong to root when the data directory belongs to the server's user.</summary>
     /// <remarks>
-    /// Root must not chown it to that user: whoever can edit the configuration could then obtain a new directory under /etc.
+    /// Creating the directory and chowning it to the server's user would be unsafe: anyone who can edit the configuration could then obtain
+    /// a new directory under /etc.
     /// </remarks>
     public static void RefuseNewOfRoot(string? folder, string dataDir)
     {
@@ -114,7 +120,8 @@ internal static partial class FolderAccess
     }
 
     /// <summary>
-    /// Returns an error if this user cannot enter a parent directory, so that chown on the directory would not help; otherwise null.
+    /// Returns an error message if the current user cannot enter one of the given directory's ancestors; otherwise null. This case needs
+    /// its own advice, because chown on the directory itself would not help.
     /// </summary>
     public static string? FindUnreachable(string folder)
     {
@@ -127,7 +134,9 @@ internal static partial class FolderAccess
     }
 
     /// <summary>Returns the command, to be run as root, that gives this user access to a directory and creates it if necessary.</summary>
-    /// <remarks>On a volume, the folder stays open to the group, because the next server may be another user.</remarks>
+    /// <remarks>
+    /// On a group-owned volume, the command also grants access to the group, because the server may restart as a different user.
+    /// </remarks>
     public static string CommandToOwn(string folder)
     {
         var tree = QuotedTree(folder);
@@ -139,7 +148,10 @@ internal static partial class FolderAccess
         return $"{create}chown -R {UserName}:{FileStatus.Of(volume)?.Group} {tree} && chmod -R ug+rwX {tree} && chmod g+s {tree}";
     }
 
-    /// <summary>Returns the owner and group that root gives to new files in a folder, as chown takes them; empty for none.</summary>
+    /// <summary>
+    /// Returns the owner and group that a root process assigns to new files in the given directory, in chown's OWNER:GROUP syntax. Empty if
+    /// this process is not root, or would leave the ownership unchanged.
+    /// </summary>
     public static string OwnersAfterRoot(string folder)
     {
         // Check this first: on Windows the status is null, and FileStatus.User() is not supported.
@@ -156,7 +168,10 @@ internal static partial class FolderAccess
         return IsOfGroup(folder) ? $"{owner}:{status.Group}" : owner;
     }
 
-    /// <summary>Returns a folder as the argument of chown -R, which would change only a link unless a slash follows its name.</summary>
+    /// <summary>
+    /// Quotes the given directory as an argument for chown -R. A symlink gets a trailing slash, without which chown would change only the
+    /// link itself.
+    /// </summary>
     public static string QuotedTree(string folder)
     {
         var isLink = FileStatus.Of(folder, followsLink: false) is { IsLink: true };
@@ -176,14 +191,18 @@ internal static partial class FolderAccess
                 return $"{path} cannot be written ({Marshal.GetLastPInvokeErrorMessage()}), so the server will exit when it needs to write "
                     + "there. Check the system log, the mount options, and the file attributes (lsattr -d).";
         var words = new ulong[StatVfsWords];
-        var limitsInodes = StatVfs(folder, words) == 0 && words[InodesAt] != 0;   // a file system without a limit reports none at all
+        // a file system without an inode limit reports a total of 0 inodes
+        var limitsInodes = StatVfs(folder, words) == 0 && words[InodesAt] != 0;
         if (!limitsInodes || words[FreeInodesAt] >= FreeInodesMin)
             return null;
         return $"Only {words[FreeInodesAt]} inodes are free for {folder} (df -i). A server exits when it cannot create a file. "
             + "Delete other programs' files from that device.";
     }
 
-    /// <summary>Whether a folder was given to a group, as with fsGroup and in OpenShift. The next server may be another user.</summary>
+    /// <summary>
+    /// Whether the given directory is a group-owned volume, as with Kubernetes fsGroup or in OpenShift. There the server may restart as a
+    /// different user, so its files must stay accessible to the group.
+    /// </summary>
     public static bool IsOfGroup(string folder)
     {
         if (FileStatus.Of(folder) is not { } status)
@@ -196,8 +215,12 @@ internal static partial class FolderAccess
         return !isOpenToAll && (status.Owner == Root || status.Owner != FileStatus.User());
     }
 
-    /// <summary>Makes a new file or directory inherit its parent's group on a volume, and its parent's owner if root created it.</summary>
-    /// <remarks>It follows no link and skips hard links, which the owner of the folder could have planted for root.</remarks>
+    /// <summary>
+    /// Gives a new file or directory its parent's owner if root created it, and its parent's group if the parent is a group-owned volume.
+    /// </summary>
+    /// <remarks>
+    /// Symlinks and hard links are skipped: the parent's owner could have planted one to trick root into handing over another file.
+    /// </remarks>
     public static void Inherit(string path, bool isShared = true) =>
         SafePaths.InFolder(path, entry => Inherit(entry, namedParent: Path.GetDirectoryName(Path.GetFullPath(path))!, isShared));
 
@@ -213,7 +236,8 @@ internal static partial class FolderAccess
             return;
 
         var isHandedOver = own.Owner == Root && folder.Owner != Root;
-        var isOfGroup = isShared && !own.IsSocket && IsOfGroup(parent);   // the next server makes its own socket
+        // a socket needs no group access, because a restarted server creates a new one
+        var isOfGroup = isShared && !own.IsSocket && IsOfGroup(parent);
         var owner = isHandedOver ? folder.Owner : Unchanged;
         if (isHandedOver || isOfGroup)
             _ = ChangeOwner(path, owner, folder.Group);
@@ -224,8 +248,14 @@ internal static partial class FolderAccess
         }
     }
 
-    /// <summary>Whether a user has a folder only because anybody can create one there, as in /tmp.</summary>
-    /// <remarks>Neither that user nor the directory's group may be given other users' data. Group-owned volumes do not count.</remarks>
+    /// <summary>
+    /// Whether <paramref name="user"/> could have created the given directory without privileges, because it is under a world-writable
+    /// directory such as /tmp.
+    /// </summary>
+    /// <remarks>
+    /// An attacker may have planted such a directory, so files must not be handed over to its owner or group. A group-owned volume does not
+    /// count as world-writable.
+    /// </remarks>
     private static bool IsPlanted(string folder, uint user)
     {
         if (Path.GetDirectoryName(folder) is not { } parent || FileStatus.Of(parent) is not { } above)
@@ -238,7 +268,7 @@ internal static partial class FolderAccess
 
     private static IEnumerable<string> FilesOfServer(string folder) => Directory.EnumerateFileSystemEntries(folder).Where(IsFileOfServer);
 
-    // Not myid, zoo.cfg or a backup, which the server does not change.
+    // Matches only files that the server modifies, which excludes myid, zoo.cfg and backups.
     private static bool IsFileOfServer(string path)
     {
         var name = Path.GetFileName(path);

@@ -17,7 +17,7 @@ internal sealed partial class FolderLock : IDisposable
         Path = path;
         _folder = FileSync.OpenFolder(path);
         _identity = FileStatus.Of(path)?.Identity;
-        // Some file systems cannot lock folders.
+        // Fail only if another process holds the lock. Other errors are ignored, because some file systems cannot lock directories.
         if (Lock(_folder, (isShared ? Shared : Exclusive) | NoWait) == 0 || Marshal.GetLastPInvokeError() != Held)
             return;
         _folder.Dispose();
@@ -29,14 +29,18 @@ internal sealed partial class FolderLock : IDisposable
     /// <summary>Whether the path no longer leads to the locked folder.</summary>
     public bool IsLost => FileStatus.Of(Path)?.Identity != _identity;
 
-    /// <summary>Locks a file that was opened without sharing. .NET tries that too, but ignores a file system that cannot lock.</summary>
-    /// <returns>The error of the system; null if the file is locked.</returns>
+    /// <summary>
+    /// Takes an exclusive flock on a file opened with <c>FileShare.None</c>. .NET takes the same lock, but reports no error if the file
+    /// system does not support locking.
+    /// </summary>
+    /// <returns>The OS error message; null on success.</returns>
     public static string? LockFile(SafeFileHandle file) =>
         OperatingSystem.IsWindows() || Lock(file, Exclusive | NoWait) == 0 ? null : Marshal.GetLastPInvokeErrorMessage();
 
     public void Dispose()
     {
-        _ = Lock(_folder, Unlock);   // explicitly, because a forked child shares the descriptor until exec
+        // Closing alone might not release the lock, because a forked child shares the descriptor until it calls exec.
+        _ = Lock(_folder, Unlock);
         _folder.Dispose();
     }
 

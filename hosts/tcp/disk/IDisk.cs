@@ -1,10 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The files of a member. Requests block. They overlap only if their files have different <see cref="DiskThreads"/>.</summary>
-/// <remarks>A request fails on a disk that does not implement it, such as one that only reads.</remarks>
+/// <summary>
+/// Blocking access to a member's files. Two calls run concurrently only if <see cref="DiskThreads"/> assigns their files to different
+/// threads.
+/// </summary>
+/// <remarks>The default implementations fail, so a read-only disk can omit the methods that modify files.</remarks>
 internal interface IDisk : IDisposable
 {
-    /// <summary>Writes buffers one after the other at an offset. Creates the file durably if it does not exist.</summary>
+    /// <summary>Writes the buffers contiguously, starting at the given offset. Creates the file durably if it does not exist.</summary>
     DiskOutcome Write(DiskFile file, long offset, IReadOnlyList<ReadOnlyMemory<byte>> buffers) => DiskOutcome.Failed;
 
     /// <summary>Reads at an offset; <paramref name="found"/> is shorter than requested only at the end of the file.</summary>
@@ -16,7 +19,7 @@ internal interface IDisk : IDisposable
     /// <summary>Deletes a file, durably. Succeeds if it does not exist.</summary>
     DiskOutcome Drop(DiskFile file) => DiskOutcome.Failed;
 
-    /// <summary>Copies a file to the folder set-aside, durably, and completely or not at all.</summary>
+    /// <summary>Copies the given file into the set-aside subdirectory, atomically and durably.</summary>
     DiskOutcome SetAside(DiskFile file) => DiskOutcome.Failed;
 
     /// <summary>Lists the files: for each, kind (1 byte), number and length (8 bytes each, little-endian).</summary>

@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// Links the folder of the journal to dataDir. Without its journal, a server would start from its last snapshot and silently lose all later
-/// acknowledged writes.
+/// Records which journal directory belongs to a dataDir, and verifies it at startup. Without its journal, a server would start from its
+/// last snapshot and silently lose all later acknowledged writes.
 /// </summary>
 /// <remarks>
 /// Both folders contain the same random id. So an empty folder, a device that is not mounted, and the folder of another server are
@@ -14,10 +14,15 @@ internal static class JournalLocation
     /// <summary>The file in dataDir with the id and the folder of the journal.</summary>
     private const string LocationFile = "quorate.journal-folder";
 
-    /// <summary>The file beside the journal with its id. The previous id follows, in case dataDir does not have the new one yet.</summary>
+    /// <summary>
+    /// The file in the journal directory that holds the journal's id. A second line keeps the previous id, in case the server crashes
+    /// before it has recorded the new id in dataDir.
+    /// </summary>
     public const string IdFile = "quorate.journal-id";
 
-    /// <summary>Represents dataDir itself, so that the folder can be moved.</summary>
+    /// <summary>
+    /// Recorded instead of an absolute path if the journal is in dataDir itself, so that the record stays valid when dataDir moves.
+    /// </summary>
     private const string Here = ".";
 
     /// <summary>Throws an exception if the journal is not in dataLogDir; otherwise records dataLogDir.</summary>
@@ -28,7 +33,7 @@ internal static class JournalLocation
     {
         try
         {
-            // Each folder would lack the files that the server looks for in it, so the server would begin with an empty tree.
+            // With dataDir and dataLogDir swapped, the server would find none of its files, and would start with an empty tree.
             if (!HasSuperblock(dataDir) && HasSuperblock(dataLogDir))
                 throw new StartRefusedException(
                     $"dataLogDir={dataLogDir} contains a superblock, but dataDir={dataDir} does not. If the two keys are swapped, "
@@ -46,7 +51,8 @@ internal static class JournalLocation
     }
 
     /// <summary>
-    /// Returns the directory, or throws if it is a dataLogDir, which would look like a data directory that has lost its votes.
+    /// Returns <paramref name="folder"/>, or throws if it is a dataLogDir given in place of a dataDir. A dataLogDir has no superblock, so
+    /// it would look like a data directory that has lost its term and vote.
     /// </summary>
     /// <exception cref="StartRefusedException">It is a dataLogDir.</exception>
     public static string NoJournalFolder(string folder) =>
@@ -69,7 +75,10 @@ internal static class JournalLocation
             : $"This server's journal is in {folder}, not in {dataLogDir}.";
     }
 
-    /// <summary>Returns an error if the journal ids stopped matching while the server was running; otherwise null.</summary>
+    /// <summary>
+    /// Returns an error message if the journal id in dataLogDir no longer matches the id recorded in dataDir; otherwise null. Called while
+    /// the server is running.
+    /// </summary>
     public static string? FindChanged(string dataDir, string dataLogDir) => FindMismatch(dataDir, dataLogDir) is null ? null
         : $"{IdFile} in {dataLogDir} no longer matches {LocationFile}, so a restart would fail. Leave the directories as they are, "
             + $"and run: rm {DataFolder.Quoted(Path.Combine(dataDir, LocationFile))}";
@@ -95,7 +104,8 @@ internal static class JournalLocation
         var ids = Ids(dataLogDir);
         if (known is var (_, folder) && folder == dataLogDir)
             return;
-        // Without a state in dataDir, the journal may belong to another server, which needs its id.
+        // Generate a new id if the journal has moved or has none. If dataDir has no record of a journal, keep an existing id: the journal
+        // may belong to another server, which could not start if the id changed.
         if (known is not null || ids.Length == 0)
         {
             ids = [Guid.NewGuid().ToString("N"), .. known is var (id, _) ? [id] : Array.Empty<string>()];

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A mount of Linux, as this process sees it.</summary>
+/// <summary>A Linux mount, as this process sees it.</summary>
 /// <param name="Point">The path at which it is mounted.</param>
 /// <param name="Type">The type of its file system, such as ext4.</param>
 /// <param name="IsReadOnlyView">Whether it is read-only although its file system is not. A sandbox makes such mounts.</param>
@@ -19,7 +19,9 @@ internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyV
     public static Mount? Find(string path, IEnumerable<string> lines) =>
         lines.Select(Parse).Where(mount => IsWithin(path, mount.Point)).OrderBy(static mount => mount.Point.Length).LastOrDefault();
 
-    /// <summary>Whether a path is a folder or lies below it. Both must be full paths without links.</summary>
+    /// <summary>
+    /// Whether <paramref name="path"/> is <paramref name="folder"/> itself or is under it. Both must be absolute, with symlinks resolved.
+    /// </summary>
     public static bool IsWithin(string path, string folder) => $"{path}/".StartsWith($"{folder.TrimEnd('/')}/", StringComparison.Ordinal);
 
     /// <summary>Returns the full path with symlinks resolved. Its last components need not exist.</summary>
@@ -40,7 +42,7 @@ internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyV
         var root = fields[3];
         var point = fields[4];
         var options = fields[5];
-        var ofFileSystem = fields[(Array.IndexOf(fields, "-") + 1)..];   // its type, its source and its options
+        var ofFileSystem = fields[(Array.IndexOf(fields, "-") + 1)..];   // file system type, mount source, superblock options
         return new(
             OctalEscape().Replace(point, static escape => $"{(char)Convert.ToInt32(escape.Groups[1].Value, 8)}"),
             Type: ofFileSystem[0],

@@ -13,7 +13,7 @@ internal static class PrivateFiles
     private const UnixFileMode OwnersFolder = OwnersFile | UnixFileMode.UserExecute;
     private const UnixFileMode Others = (UnixFileMode)0b111_111, OutsideGroup = (UnixFileMode)0b111;
 
-    /// <summary>Opens a file that is private from its creation on.</summary>
+    /// <summary>Opens a file for reading and writing. A new file has owner-only permissions from the moment it is created.</summary>
     /// <param name="path">The path.</param>
     /// <param name="mode">Whether to create the file.</param>
     /// <param name="share">What other processes may do with the file while it is open.</param>
@@ -33,7 +33,10 @@ internal static class PrivateFiles
         return SafePaths.Open(path, options);
     }
 
-    /// <summary>Creates a private file that replaces any existing one. A planted link or file is removed and not written to.</summary>
+    /// <summary>
+    /// Creates an owner-only file. Any existing file or link at the path is deleted first, so that no data is written to one that an
+    /// attacker has planted.
+    /// </summary>
     /// <exception cref="IOException">The file cannot be created, or another process recreated it first.</exception>
     /// <exception cref="UnauthorizedAccessException">This user may not remove or create the file.</exception>
     public static FileStream Replace(string path, FileShare share)
@@ -52,7 +55,9 @@ internal static class PrivateFiles
         file.Write(text);
     }
 
-    /// <summary>Whether the output of a command is a pipe, a device or an open descriptor, which must not be replaced.</summary>
+    /// <summary>
+    /// Whether the given output path is a pipe, a device or an open descriptor, which must be written to rather than replaced.
+    /// </summary>
     /// <exception cref="StartRefusedException">It is a block device, or a stream that belongs to another user.</exception>
     public static bool IsStream(string path)
     {
@@ -73,8 +78,11 @@ internal static class PrivateFiles
         _ => null,
     };
 
-    /// <summary>Throws if a file or folder with a name that Quorate has chosen is a symbolic link, a pipe or a device.</summary>
-    /// <exception cref="StartRefusedException">It is one of these.</exception>
+    /// <summary>
+    /// Throws if the given path, which names one of Quorate's own files or directories, is a symlink, a pipe, a device, or a hard link to
+    /// another user's file.
+    /// </summary>
+    /// <exception cref="StartRefusedException">The path is such a link or special file.</exception>
     public static void RefuseLink(string path)
     {
         if (new FileInfo(path).LinkTarget is { } target)
@@ -84,7 +92,8 @@ internal static class PrivateFiles
                 + "Remove the link only if its target never belonged there.");
         if (FileStatus.Of(path) is { IsRegular: false, IsFolder: false })
             throw new StartRefusedException($"{path} is a pipe or a device, not a regular file. Remove it.");
-        // Files that are set aside have two names as well, but they belong to the owner of the folder or to its group.
+        // Not every hard link is an attack: set-aside files are hard links too. They pass, because they belong to the directory's owner or
+        // are on a group-owned volume.
         if (FileStatus.Of(path) is { IsRegular: true, Links: > 1 } file && Path.GetDirectoryName(path) is { } parent
             && FileStatus.Of(parent) is { Owner: not 0 } folder && folder.Owner != file.Owner && !FolderAccess.IsOfGroup(parent))
             throw new StartRefusedException($"{path} is a hard link to a file that does not belong to the directory's owner. Remove it. "
@@ -98,7 +107,9 @@ internal static class PrivateFiles
     /// <summary>Makes an existing file private.</summary>
     public static void Restrict(string path) => _ = !OperatingSystem.IsWindows() && Tighten(path, Others | UnixFileMode.UserExecute);
 
-    /// <summary>Removes the permissions of other users from a folder and its files. The group of a volume keeps them.</summary>
+    /// <summary>
+    /// Removes group and world permissions from a directory and its files. On a group-owned volume, the group keeps its permissions.
+    /// </summary>
     /// <param name="folder">The folder. The permissions of a shared folder such as /tmp are kept, but not those of its files.</param>
     /// <param name="key">The configuration key of the folder, for the log.</param>
     /// <returns>A note for the log; null if nothing was changed.</returns>
@@ -112,13 +123,15 @@ internal static class PrivateFiles
             var others = isOfGroup ? OutsideGroup : Others;
             // ZooKeeper may run as another user, and must be able to start again: its folder and its myid stay as they are.
             var isOfZooKeeper = ZooKeeperFiles.AreIn(folder);
-            // A volume belongs to root. Others may see the names in it.
+            // Leave the mode of a shared directory unchanged. That includes a group-owned volume that belongs to another user, usually
+            // root. Other users may then still see the file names.
             var isShared = isOfZooKeeper || File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit)
                 || (isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User());
             var changed = !isShared && Tighten(folder, others) ? 1 : 0;
             // Skip other users' files: the server may need the world-readable bit to read a root-owned myid or zoo.cfg.
             uint? UsersOf(string path) => isOfGroup ? FileStatus.Of(path)?.Group : FileStatus.Of(path)?.Owner;
-            // In a volume such a file has the group too, but only its owner can change it.
+            // On a group-owned volume, other users' files have the same group as ours. Check the owner too, because only the owner can
+            // chmod a file.
             bool IsOurs(string path) => UsersOf(path) == UsersOf(folder) && (!isOfGroup || FileStatus.Of(path)?.Owner == FileStatus.User());
             foreach (var file in new DirectoryInfo(folder).EnumerateFiles().Where(static it => it.LinkTarget is null))
                 if ((DataFolder.IsOwn(file.Name) || (!isOfZooKeeper && IsOurs(file.FullName))) && Tighten(file.FullName, others))
@@ -139,7 +152,10 @@ internal static class PrivateFiles
         }
     }
 
-    /// <summary>Whether all local users have a permission on a file. A device or a folder does not count: others need it.</summary>
+    /// <summary>
+    /// Whether the given path is a regular file on which all local users have the given permission. Devices and directories are excluded,
+    /// because other users may need access to them.
+    /// </summary>
     public static bool IsPublic(string path, UnixFileMode permission = UnixFileMode.OtherRead) => DiskErrors.ReadOr(
         fallback: false,   // the code that reads the file reports the error
         () => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(permission) && IsRegular(path));

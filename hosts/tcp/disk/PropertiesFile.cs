@@ -33,7 +33,9 @@ internal static partial class PropertiesFile
         return pairs;
     }
 
-    /// <summary>Returns a path as a value. Paths on Windows have backslashes, which would begin escapes.</summary>
+    /// <summary>
+    /// Escapes a path for use as a property value, so that the backslashes of a Windows path are not read as escape sequences.
+    /// </summary>
     public static string Quote(string path) => path.Replace(@"\", @"\\", StringComparison.Ordinal);
 
     private static bool Continues(string line) => (line.Length - line.TrimEnd('\\').Length) % 2 == 1;

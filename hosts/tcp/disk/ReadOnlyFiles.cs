@@ -12,7 +12,9 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
     /// <exception cref="StartRefusedException">The files cannot be listed.</exception>
     public List<(DiskFile File, long Length)> Found => Listing(DiskFiles.Found);
 
-    /// <summary>Where the journal is, if it is not in the log folder; otherwise null.</summary>
+    /// <summary>
+    /// An error message that says where the journal was recorded to be, if it is not in the log directory; otherwise null.
+    /// </summary>
     public string? JournalElsewhere => JournalLocation.FindMismatch(Path.GetFullPath(dataFolder), Path.GetFullPath(_logFolder));
 
     /// <summary>Opens a file.</summary>
@@ -64,7 +66,9 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         }
     }
 
-    /// <summary>Whether a directory exists. <see cref="Directory.Exists"/> also returns false if a parent is inaccessible.</summary>
+    /// <summary>
+    /// Whether the given directory exists. Throws if it is inaccessible, a case that <see cref="Directory.Exists"/> can report as missing.
+    /// </summary>
     /// <exception cref="StartRefusedException">This user may not read the folder, or one above it.</exception>
     public static bool FolderExists(string folder)
     {
@@ -83,7 +87,7 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         }
     }
 
-    /// <summary>Describes a file or a folder of a server that a command cannot read, and what to do.</summary>
+    /// <summary>Creates the error, including a remedy, for a server file or directory that a command cannot read.</summary>
     public static StartRefusedException Unreadable(string path, Exception problem) => new(
         $"{path} cannot be read: {problem.Message} " + (problem is UnauthorizedAccessException
             ? "Run the command as the server's user, or as root: sudo quorate ..." : "Check the device and the system log."),

@@ -10,7 +10,7 @@ internal static class RunningZooKeeper
     private const string Processes = "/proc";
     private const string MainClass = "org.apache.zookeeper.server.";
 
-    /// <summary>The variables from which every JVM takes options.</summary>
+    /// <summary>The environment variables from which a JVM reads additional options.</summary>
     public static readonly string[] JavaVariables = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 
     /// <summary>Returns the ids of the processes that use one of the folders.</summary>
@@ -19,7 +19,7 @@ internal static class RunningZooKeeper
         [.. Directory.EnumerateDirectories(Processes).Select(static process => Path.GetFileName(process))
             .Where(id => id.All(char.IsAsciiDigit) && Uses(Path.Combine(Processes, id), folders))];
 
-    /// <summary>Returns the system properties that the options of a JVM set.</summary>
+    /// <summary>Returns the system properties (-D options) of the JVM with the given process id.</summary>
     public static IEnumerable<(string Key, string Value)> Properties(string id) =>
         from option in Words(Path.Combine(Processes, id, "environ")).Select(static variable => variable.Split('=', 2))
             .Where(static variable => JavaVariables.Contains(variable[0])).SelectMany(static variable => Options(variable[^1]))
@@ -32,12 +32,13 @@ internal static class RunningZooKeeper
     private static IEnumerable<string> Options(string text) =>
         text.Split().Select(static option => option.Replace("\"", null, StringComparison.Ordinal));
 
-    /// <summary>Returns the options in an argument file, which the launcher of Java reads in the place of @FILE.</summary>
+    /// <summary>Returns the options in a Java argument file, which the command line refers to as @FILE.</summary>
     private static IEnumerable<string> OptionsInFile(string file) =>
         (Try(() => File.ReadAllLines(Plain(file))) ?? []).SelectMany(static line => Options(line.Split('#')[0]));
 
     /// <summary>
-    /// Validates a path from another process's command line. Any user can name a file there that blocks its reader or never ends.
+    /// Returns <paramref name="file"/> if it is safe to read. The path comes from another process's command line, where any local user
+    /// could name a file that blocks its reader or is endless.
     /// </summary>
     /// <exception cref="IOException">It is not a small regular file. System files such as /proc/kmsg have length 0.</exception>
     private static string Plain(string file) => FileStatus.Of(file) is null or { IsRegular: true, Length: > 0 and < (1 << 20) }
@@ -55,11 +56,15 @@ internal static class RunningZooKeeper
     {
         var words = Words(Path.Combine(process, "cmdline"));
         return words.Length > 0 && Path.GetFileName(words[0]) == "java"
-            // Each of the two may fail by itself: the configuration may have been moved since the start.
+            // Try the two checks separately, so that an error in one does not hide the other. For example, the configuration file may have
+            // been moved since ZooKeeper started.
             && (Try(() => HasOpen(process, folders)) || Try(() => IsConfiguredFor(process, words, folders)));
     }
 
-    /// <summary>Reads something about another process, which may be hidden or may end; default if that fails.</summary>
+    /// <summary>
+    /// Calls <paramref name="read"/> to inspect another process. Returns the default value on failure, because that process may be
+    /// inaccessible or may have exited.
+    /// </summary>
     public static T? Try<T>(Func<T> read)
     {
         try

@@ -9,7 +9,10 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal static class SafePaths
 {
-    /// <summary>Checks a path long before its use, so that a command is refused before it has changed anything.</summary>
+    /// <summary>
+    /// Rejects a path that goes through a symlink planted by another user. Call it early, so that a command fails before it has changed
+    /// anything.
+    /// </summary>
     /// <exception cref="StartRefusedException">The path leads through a planted link.</exception>
     public static void RefusePlanted(string? path)
     {
@@ -23,7 +26,8 @@ internal static class SafePaths
     public static FileStream Open(string path, FileStreamOptions options)
     {
         var expected = Resolve(path);
-        // Linux does not let a user reopen a pipe inherited from another user, such as from a root shell.
+        // Use the inherited descriptor directly: Linux does not let a process reopen a pipe that belongs to another user, such as a root
+        // shell.
         var isForeignStream = FileStatus.Of(path) is { IsStream: true } pipe && pipe.Owner != FileStatus.User();
         if (isForeignStream && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor))
             return new(new SafeFileHandle(descriptor, ownsHandle: false), options.Access, bufferSize: 0);
@@ -44,12 +48,16 @@ internal static class SafePaths
     public static void Delete(string path) => InFolder(path, File.Delete);
 
     /// <summary>
-    /// Runs an action with the parent directory held open. The action must not follow a final symlink; deletion is an example.
+    /// Calls <paramref name="act"/> with a form of <paramref name="path"/> whose parent directory is held open, so that a symlink swap
+    /// cannot redirect it. The last component is not protected, so the action must be one that does not follow symlinks, such as deletion.
     /// </summary>
     public static void InFolder(string path, Action<string> act) =>
         At(Path.GetDirectoryName(Path.GetFullPath(path)) ?? path, folder => act(Path.Join(folder, Path.GetFileName(path))));
 
-    /// <summary>Calls an action with a path to an existing file or directory that a symlink swap cannot redirect.</summary>
+    /// <summary>
+    /// Opens an existing file or directory, and calls <paramref name="act"/> with the /proc path of the handle, which a symlink swap cannot
+    /// redirect. Without /proc, it passes the original path.
+    /// </summary>
     public static void At(string path, Action<string> act)
     {
         var expected = Resolve(path);
@@ -69,12 +77,15 @@ internal static class SafePaths
     /// <summary>Returns the /proc path of an open file, which is a symlink to the file's real path.</summary>
     public static string NameOf(SafeFileHandle file) => $"/proc/self/fd/{file.DangerousGetHandle()}";
 
-    /// <summary>Closes a file and throws if it is not the expected one. Returns false if the OS cannot report its path.</summary>
+    /// <summary>
+    /// Verifies that the open file's real path is <paramref name="expected"/>; if not, closes the file and throws. Returns false if the OS
+    /// cannot report the path.
+    /// </summary>
     private static bool Confirm(SafeFileHandle file, string expected)
     {
         if (FileStatus.Of(NameOf(file)) is null || new FileInfo(NameOf(file)).LinkTarget is not { } found)
             return false;
-        // A pipe or a deleted file, as behind /dev/stdin, has no path.
+        // Also accept a deleted file or a pipe, which /dev/stdin may refer to. Neither has a real path to compare.
         if (found == expected || found == $"{expected} (deleted)" || expected.StartsWith("/proc/", StringComparison.Ordinal))
             return true;
         file.Dispose();
@@ -98,7 +109,9 @@ internal static class SafePaths
         return resolved;
     }
 
-    /// <summary>Returns where a name in a resolved folder leads. Throws if the name is a planted link.</summary>
+    /// <summary>
+    /// Resolves one path component inside an already resolved directory. Throws if it is a symlink planted by another user.
+    /// </summary>
     private static string ResolveName(string folder, string name, Func<string, Exception>? refusal)
     {
         var next = Path.GetFullPath(Path.Join(folder, name));
@@ -107,7 +120,7 @@ internal static class SafePaths
         if (new FileInfo(next).LinkTarget is not { } target)
             return next;
 
-        // The system finds no file behind a loop of links, so this check also ends the recursion.
+        // Follow the link only if its target exists. statx fails on a symlink loop, so this also prevents endless recursion.
         string? end = null;
         if (FileStatus.Of(next) is not null)
         {
@@ -115,10 +128,11 @@ internal static class SafePaths
             end = ResolveFrom(start, target, refusal);
         }
 
-        // .NET reads a target that is not UTF-8 as the name of another file.
+        // Check that the resolved path is the file that the OS reaches. If a link target is not valid UTF-8, .NET decodes it to a different
+        // name.
         var isExact = end is not null && FileStatus.Of(end)?.Identity == FileStatus.Of(next)?.Identity;
         var exactEnd = isExact ? end : null;
-        // In a user namespace, the links of the system seem to belong to nobody.
+        // Trust the links in /dev and /proc whoever owns them: in a user namespace they appear to belong to the user "nobody".
         var isSystemLink = folder is "/dev" or "/proc";
         if (isSystemLink || !link.IsForeign(exactEnd))
             return end ?? next;

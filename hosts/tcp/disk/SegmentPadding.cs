@@ -1,10 +1,10 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The zeros that are written ahead of the records of a new journal segment.</summary>
+/// <summary>Decides when to extend a new journal segment with zeros past its last record, which makes later flushes cheaper.</summary>
 /// <remarks>
-/// If a write makes a file longer, its flush must store the new length too, which is a further write to the device. A record that replaces
-/// zeros does not need that. Large batches gain nothing, so zeros follow only a series of small ones. Recovery reads zeros as the end of
-/// the segment. They never cover bytes that were written before.
+/// If a write extends a file, its flush must also store the new length, which costs an extra device write. A record that overwrites zeros
+/// avoids that. Large batches gain nothing, so padding is added only after a series of small writes. Recovery treats zeros as the end of
+/// the segment. Padding never overwrites earlier data.
 /// </remarks>
 /// <param name="file">The segment, which is empty.</param>
 /// <param name="segmentBytes">The space that is reserved for the segment.</param>

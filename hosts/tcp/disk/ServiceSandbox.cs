@@ -7,15 +7,20 @@ internal static class ServiceSandbox
 {
     private static readonly string[] HomeFolders = ["/home", "/root", "/run/user"];
 
-    /// <summary>Says which setting of the unit forbids a folder, and what to do; null if none does.</summary>
-    /// <param name="folder">The full path. The text begins with it.</param>
+    /// <summary>
+    /// Returns an error message, naming the unit settings to add, if the systemd sandbox blocks the given directory; otherwise null.
+    /// </summary>
+    /// <param name="folder">The directory's full path. The message starts with it.</param>
     public static string? FindRefusal(string folder)
     {
         var isService = Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}";
         return isService ? CheckMount(folder, Mount.Of(folder)) : null;
     }
 
-    /// <summary>As <see cref="FindRefusal"/>, for the mount that has the folder.</summary>
+    /// <summary>
+    /// Returns an error message if <paramref name="mount"/>, which contains the given directory, is a sandbox mount that hides the
+    /// directory or makes it read-only; otherwise null.
+    /// </summary>
     public static string? CheckMount(string folder, Mount? mount)
     {
         var settings = mount switch

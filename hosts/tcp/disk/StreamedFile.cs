@@ -3,16 +3,20 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A file that is read through a window, which grows only to the longest part that is requested.</summary>
+/// <summary>
+/// Reads a file through a sliding buffer (the window) instead of loading it whole. The window grows only to fit the largest read.
+/// </summary>
 /// <param name="path">The file. The first read opens it.</param>
-/// <param name="isGzip">Whether the file is decompressed. A read before the window then starts again from the beginning.</param>
+/// <param name="isGzip">
+/// Whether the file is gzip-compressed. If so, reading at an offset before the window restarts decompression from the beginning.
+/// </param>
 /// <param name="windowBytes">The initial size of the window.</param>
 internal sealed class StreamedFile(string path, bool isGzip = false, int windowBytes = 128 << 10) : FileBytes
 {
     private FileStream? _file;
     private GZipStream? _gzip;
     private byte[] _window = new byte[windowBytes];
-    private long _start;   // the offset of the window
+    private long _start;   // the file offset of the window's first byte
     private int _filled;
     private bool _isAtEnd;
 
@@ -52,7 +56,8 @@ internal sealed class StreamedFile(string path, bool isGzip = false, int windowB
         }
         catch (InvalidDataException)
         {
-            _isAtEnd = true;   // the reader finds an incomplete snapshot, and tries an older one
+            // Treat corrupt gzip data as the end of the file. The caller then sees an incomplete snapshot, and tries an older one.
+            _isAtEnd = true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or OutOfMemoryException)
         {

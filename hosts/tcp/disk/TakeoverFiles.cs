@@ -1,6 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The files in a data folder that say how far the takeover from ZooKeeper is (kernel/docs/design/takeover.md).</summary>
+/// <summary>
+/// The marker files in a data directory that record the progress of a takeover from ZooKeeper (kernel/docs/design/takeover.md).
+/// </summary>
 internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
 {
     private const string CaughtUp = "caught up";
@@ -8,23 +10,27 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     /// <summary>While this file exists, the folder is only a copy of ZooKeeper's, and may be incomplete.</summary>
     private readonly string _following = Path.Combine(dataDir, "quorate.following");
 
-    /// <summary>The file with the last transaction that the member took from ZooKeeper.</summary>
+    /// <summary>The file that records the zxid of the last transaction imported from ZooKeeper.</summary>
     private readonly string _taken = Path.Combine(dataDir, "quorate.taken-over");
 
-    /// <summary>The path of the file whose creation tells the follower to take over.</summary>
+    /// <summary>The path of the trigger file. Creating it tells <c>quorate import --follow</c> to take over from ZooKeeper.</summary>
     public string Command { get; } = Path.Combine(dataDir, "quorate.take-over");
 
-    /// <summary>Whether the folder is only a copy of ZooKeeper's.</summary>
+    /// <summary>Whether the directory is still only a copy of ZooKeeper's data, because the takeover has not been committed.</summary>
     public bool IsFollowing => File.Exists(_following);
 
-    /// <summary>Whether the member has taken over, so that its data is no longer just a copy.</summary>
+    /// <summary>Whether this member has taken over from ZooKeeper, so that its data is authoritative rather than a copy.</summary>
     public bool IsTakenOver => File.Exists(_taken) && !IsFollowing;
 
-    /// <summary>Whether a follower runs, and has reached the end of ZooKeeper's logs since its last import.</summary>
+    /// <summary>
+    /// Whether <c>quorate import --follow</c> is running, and has reached the end of ZooKeeper's logs since its last import.
+    /// </summary>
     public bool IsCaughtUp => DataFolder.HolderOf(dataDir) is not null && IsFollowing && ConfigFiles.ReadText(_following) == CaughtUp;
 
-    /// <summary>Prepares the locked folder for an import: deletes what an earlier follower has left.</summary>
-    /// <exception cref="StartRefusedException">The folder has other data of Quorate.</exception>
+    /// <summary>
+    /// Prepares the locked data directory for an import, by deleting the files left by an earlier <c>quorate import --follow</c>.
+    /// </summary>
+    /// <exception cref="StartRefusedException">The directory holds Quorate data that is not just a copy of ZooKeeper's.</exception>
     public void BeginImport()
     {
         var found = DiskFiles.Found(dataDir, dataLogDir);
@@ -53,7 +59,8 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     }
 
     /// <summary>
-    /// Checks that ZooKeeper has no writes that Quorate is missing. The server must hold its ports, so that this stays true.
+    /// Checks that ZooKeeper has no writes that Quorate is missing. Call it after binding the server's ports, so that ZooKeeper cannot
+    /// start on them and accept writes after the check.
     /// </summary>
     /// <exception cref="StartRefusedException">The takeover is not complete, or ZooKeeper has taken writes since.</exception>
     public void RefuseOutdated()
@@ -71,6 +78,8 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
                 + "To keep Quorate's data and lose these writes, move version-2 away.");
     }
 
-    /// <summary>Writes in place, since the file must never be missing.</summary>
+    /// <summary>
+    /// Overwrites quorate.following in place. If the file were missing even briefly, an incomplete copy could pass for live data.
+    /// </summary>
     private void RecordProgress(string progress) => SafePaths.At(_following, file => File.WriteAllText(file, progress));
 }

@@ -30,7 +30,8 @@ internal sealed class ZooKeeperDataDir
     public void Write(FolderExport export)
     {
         FileSync.CreateFolder(_snapshots);
-        // ZooKeeper reads every file whose name begins with "snapshot" as a snapshot.
+        // Mark the incomplete file with a prefix, not a suffix: ZooKeeper treats every file whose name starts with "snapshot" as a
+        // snapshot.
         var part = Path.Combine(_snapshots, $"part.{export.SnapshotName}");
         try
         {

@@ -61,14 +61,17 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     /// <summary>The folder of the snapshots, which contains version-2.</summary>
     public string DataDir { get; } = Path.GetFullPath(dataDir);
 
-    /// <summary>Whether a dataDir or dataLogDir has a folder of ZooKeeper.</summary>
+    /// <summary>Whether the given dataDir or dataLogDir contains ZooKeeper's version-2 subdirectory.</summary>
     public static bool AreIn(string folder) => Directory.Exists(Path.Combine(folder, Version2));
 
-    /// <summary>Whether a folder has snapshots or logs of ZooKeeper. If this user may not list them, it is assumed to have some.</summary>
+    /// <summary>
+    /// Whether the given directory holds ZooKeeper snapshots or logs. Also true if its version-2 subdirectory cannot be listed.
+    /// </summary>
     public static bool HoldData(string folder)
     {
         var inside = Path.Combine(folder, Version2);
-        // In a shared directory such as /tmp, another user could otherwise block startup.
+        // In a shared directory such as /tmp, ignore a version-2 that another user owns. Otherwise any user could block startup by creating
+        // one.
         var isShared = FileStatus.Of(folder)?.Mode.HasFlag(UnixFileMode.StickyBit) == true;
         if (!AreIn(folder) || (isShared && FileStatus.Of(inside, followsLink: false)?.IsForeign() == true))
             return false;
@@ -87,7 +90,10 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     /// <summary>Reads the newest epoch that the server has accepted; 0 if it was never in an ensemble.</summary>
     public uint AcceptedEpoch() => EpochNames.Max(name => ReadEpoch(Path.Combine(_snapshots, name)));
 
-    /// <summary>Reads a part of a log. It is shorter at the end of the file, and empty if the file is gone.</summary>
+    /// <summary>
+    /// Reads a byte range of the named transaction log. The result is shorter at the end of the file, and empty if the file no longer
+    /// exists.
+    /// </summary>
     public ReadOnlySpan<byte> ReadLog(string name, long offset, int length)
     {
         PrivateFiles.RefuseLink(Path.Combine(_logs, name));

@@ -57,13 +57,13 @@ internal sealed class BackupRequests(Mailbox<QueuedInput> mailbox) : IDisposable
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.Backup));
     }
 
-    /// <summary>Returns the status when it has changed, or after a timeout.</summary>
+    /// <summary>Waits until the backup reaches a new stage or <paramref name="waitMax"/> elapses, and returns its status.</summary>
     public async Task<BackupStatus> Next(TimeSpan waitMax, CancellationToken cancel)
     {
         Task changed;
         lock (_gate)
             changed = _stage != _reportedStage ? Task.CompletedTask : _changed.Task;
-        // After the timeout the stage is the same, but the lag may have changed.
+        // A timeout is not an error. The stage is unchanged, but the caller still gets the current replication lag.
         await changed.WaitAsync(waitMax, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancel.ThrowIfCancellationRequested();
         lock (_gate)
@@ -73,7 +73,9 @@ internal sealed class BackupRequests(Mailbox<QueuedInput> mailbox) : IDisposable
         }
     }
 
-    /// <summary>Ends a backup that was copied or is no longer needed. The server processes this before the next request.</summary>
+    /// <summary>
+    /// Ends the current backup, once it has been copied or abandoned. The kernel processes this before the next backup request.
+    /// </summary>
     public void End()
     {
         _isWatching = false;

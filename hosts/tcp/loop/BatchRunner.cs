@@ -2,8 +2,8 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>The work of one batch: reads the clock, delivers each input to the kernel, ends the batch, and sends the replies.</summary>
 /// <remarks>
-/// The clock is read once per batch, after the batch was taken (kernel/docs/design.md#clock-readings). So a request is never older than its
-/// time. The inputs of clients go through the <see cref="ClientScheduler{TPorts}"/>.
+/// The clock is read once per batch, after the inputs have been dequeued (kernel/docs/design.md#clock-readings), so a request's timestamp
+/// is never earlier than its arrival. Client inputs go through the <see cref="ClientScheduler{TPorts}"/>.
 /// </remarks>
 internal sealed class BatchRunner : IBatchRunner
 {
@@ -31,10 +31,10 @@ internal sealed class BatchRunner : IBatchRunner
     private MemberList? _list;
     private bool _clientsWait;
 
-    /// <summary>Connects a kernel with the parts of the host.</summary>
+    /// <summary>Wires the kernel to the host's disk threads, peer links and client services.</summary>
     /// <remarks>
-    /// <paramref name="links"/> is null in an ensemble of one, and <paramref name="sasl"/> without SASL. <paramref name="listChanged"/>
-    /// gets each new member list, and must not wait.
+    /// <paramref name="links"/> is null for a standalone server, and <paramref name="sasl"/> is null if SASL is disabled.
+    /// <paramref name="listChanged"/> is called with each new member list, and must not block.
     /// </remarks>
     public BatchRunner(
         Server server, Settings settings, Limits limits, DiskThreads disk, KernelMeters meters, BackupRequests backups,
@@ -61,7 +61,9 @@ internal sealed class BatchRunner : IBatchRunner
     /// <summary>Collects garbage between batches; null if the heap belongs to an application that embeds the server.</summary>
     public HeapSweeper? Sweeper { get; init; }
 
-    /// <summary>Whether the data belongs to a cluster with other voters, although the configuration names no other member.</summary>
+    /// <summary>
+    /// Whether the stored member list has other voters, but this server is configured as standalone and so cannot reach them.
+    /// </summary>
     public bool LacksLinks => _links is null && _server.MemberList?.Members.Any(it => !it.IsObserver && it.Id != _id) == true;
 
     public bool HasStarted =>
@@ -80,7 +82,8 @@ internal sealed class BatchRunner : IBatchRunner
     public void Run(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued)
     {
         var now = SystemClock.Now();
-        var isServing = _server.State is ServerState.Serving;   // recovery may take long, and no client waits for it
+        // Batch metrics are recorded only while serving: a recovery batch may be slow, but delays no client.
+        var isServing = _server.State is ServerState.Serving;
         _load.BeginBatch(now.Instant);
         if (inputs.IsEmpty)
             Deliver(InputKind.Tick, now, 0, []);
@@ -194,7 +197,10 @@ internal sealed class BatchRunner : IBatchRunner
             ReceiveBuffers.Return(input.Buffer);
     }
 
-    /// <summary>Delivers all frames from another member immediately. They fill one buffer at most, and must not wait for clients.</summary>
+    /// <summary>
+    /// Delivers all peer frames in the given input immediately, bypassing the client scheduler. Peer traffic must not wait behind clients,
+    /// and the work is bounded because the frames fill at most one buffer.
+    /// </summary>
     private void DeliverFrames(in QueuedInput input, ClockReading now)
     {
         foreach (var frame in new PeerFrames(input.Bytes))
@@ -203,8 +209,8 @@ internal sealed class BatchRunner : IBatchRunner
 
     private void Flush()
     {
-        // First send to the members: a write is answered only after a majority has stored it.
-        // A disk thread that woke earlier could take the processor from these sends.
+        // Send to the peers first, because a write cannot be acknowledged until a majority has stored it. Wake the disk threads only
+        // afterwards, so that they do not take the CPU away from these sends.
         _peers.Flush();
         _disk.Submit();
         _unflushed.Flush();
@@ -249,7 +255,10 @@ internal sealed class BatchRunner : IBatchRunner
             return true;
         }
 
-        /// <summary>Tells a socket whether its client has logged in. If the server has closed it, the hang-up ends its wait.</summary>
+        /// <summary>
+        /// Tells the connection's socket whether its client has logged in. If the server has already closed the connection, no answer is
+        /// needed: the socket stops waiting when it closes.
+        /// </summary>
         public void Handled(ScheduledConnection connection)
         {
             if (runner._server.HasLoggedIn(connection.Id) is { } hasLoggedIn)

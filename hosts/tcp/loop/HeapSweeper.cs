@@ -1,6 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>An early garbage collection that frees the buffers of large requests, and leaves the tree in place.</summary>
+/// <summary>
+/// Triggers early, non-compacting garbage collections, which free the buffers of large requests without moving the znode tree.
+/// </summary>
 /// <remarks>
 /// Only a full collection frees large arrays, and the runtime postpones it until the garbage is larger than the tree. Returning that much
 /// memory to the system is a long pause. Near the heap limit, the runtime also compacts the whole tree. An early collection takes a few

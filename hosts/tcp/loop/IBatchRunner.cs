@@ -12,16 +12,16 @@ internal interface IBatchRunner
     /// <summary>Why the server has failed; null if it has not.</summary>
     string? Failure { get; }
 
-    /// <summary>Whether the thread that produces an input should run the batch itself.</summary>
+    /// <summary>Whether a thread that produces an input should run the batch itself instead of waking the kernel thread.</summary>
     bool AllowsInline { get; }
 
-    /// <summary>The time at which the next batch is due without an input.</summary>
+    /// <summary>When the next batch must run even if no input arrives.</summary>
     Instant NextDeadline { get; }
 
     /// <summary>Runs a batch. Without inputs, the server gets a tick.</summary>
     /// <param name="inputs">The inputs of the batch.</param>
-    /// <param name="inOrder">How many of them have not overtaken an older input.</param>
-    /// <param name="queued">The number of inputs that wait behind them.</param>
+    /// <param name="inOrder">How many of the inputs were dequeued in arrival order, rather than early because of their priority.</param>
+    /// <param name="queued">The number of inputs still in the queue.</param>
     void Run(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued);
 
     /// <summary>Closes the connections of all clients and members.</summary>

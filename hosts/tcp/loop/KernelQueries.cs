@@ -7,10 +7,13 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>A query must not change the server, and must be short: clients wait for it.</remarks>
 internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
 {
-    /// <summary>The queries. Each gets the server, or null if that has ended.</summary>
+    /// <summary>The pending queries. Each is called with the server, or with null if the server has stopped.</summary>
     private readonly ConcurrentQueue<Action<Server?>> _waiting = new();
 
-    /// <summary>Where the requests of clients are counted, while operators watch them. Kernel thread only.</summary>
+    /// <summary>
+    /// The request counters of the operators who are currently monitoring traffic. Each client request is added to all of them. Kernel
+    /// thread only.
+    /// </summary>
     public List<RequestCounts> Counts { get; } = [];
 
     /// <summary>Reads a value on the kernel thread.</summary>
@@ -37,15 +40,18 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
         }
     }
 
-    /// <summary>Runs a scan, with one query for each portion.</summary>
+    /// <summary>Runs a scan of the server's state incrementally, one portion per query, so that clients are served in between.</summary>
     /// <param name="scan">The scan.</param>
-    /// <param name="afterPortion">Work that follows each portion, and need not hold up the kernel thread; or null.</param>
+    /// <param name="afterPortion">An optional callback that runs after each portion, off the kernel thread.</param>
     /// <param name="cancel">Ends the scan.</param>
-    /// <returns>False if it was cancelled, if the server shows no tree, or if a snapshot has replaced the state meanwhile.</returns>
+    /// <returns>
+    /// False if the scan was cancelled, the server's tree is not available, or a snapshot replaced the tree during the scan.
+    /// </returns>
     /// <exception cref="ServerEndedException">The server has ended.</exception>
     public async Task<bool> TryScan(IScan scan, Action? afterPortion, CancellationToken cancel)
     {
-        WeakReference<Tree>? scanned = null;   // weak, because the old tree and its replacement may not both fit in memory
+        // A weak reference lets a replaced tree be collected. The old and the new tree may not both fit in memory.
+        WeakReference<Tree>? scanned = null;
         var isComplete = false;
         while (!isComplete)
         {

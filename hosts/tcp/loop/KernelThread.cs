@@ -16,7 +16,9 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
     private Instant _waitsUntil = Instant.Origin;   // the first tick is due immediately
     private Exception? _exception;
 
-    /// <summary>Completes when the server has recovered and, in an ensemble of one, serves clients; or when it ends before that.</summary>
+    /// <summary>
+    /// Completes when startup is over: the server has recovered (and, if standalone, is serving clients), or has stopped or failed first.
+    /// </summary>
     public Task Started => _started.Task;
 
     /// <summary>Completes when the server has ended: with null after a normal stop, otherwise with the reason.</summary>
@@ -37,7 +39,7 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
             var timeout = _waitsUntil == Instant.Never ? TimeSpan.MaxValue : _waitsUntil - SystemClock.Instant();
             var count = mailbox.Take(_batch, timeout, runner.AllowsInline ? this : null);
             if (HasEnded)
-                break;   // in an inline batch
+                break;   // the server stopped or failed in a batch that another thread ran inline
             RunBatch(_batch.AsSpan(0, count), mailbox.TakenInOrder, queued: count < BatchInputs ? 0 : mailbox.Count);
             Array.Clear(_batch, 0, count);
             _waitsUntil = runner.NextDeadline;

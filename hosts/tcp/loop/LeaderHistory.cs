@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Leader">The leader; 0 while there was none.</param>
 internal readonly record struct LeaderRecord(DateTimeOffset Since, Term Term, ServerId Leader);
 
-/// <summary>The latest leaders of the ensemble. Kernel thread only.</summary>
+/// <summary>The most recent leader changes that this member has observed. Kernel thread only.</summary>
 internal sealed class LeaderHistory
 {
     private const int RecordsMax = 50;
@@ -19,7 +19,7 @@ internal sealed class LeaderHistory
     public void Add(Term term, ServerId leader)
     {
         if (_records.Count == 0 && leader == default)
-            return;   // before the first election
+            return;   // having no leader is not recorded until a first leader is known
         if (_records.Count > 0 && _records[^1].Leader == leader && (leader == default || _records[^1].Term == term))
             return;
         if (_records.Count == RecordsMax)

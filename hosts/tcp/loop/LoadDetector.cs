@@ -7,10 +7,12 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal sealed class LoadDetector
 {
-    /// <summary>The number of requests per <see cref="Window"/> that counts as high load. They use about a fifth of a core.</summary>
+    /// <summary>
+    /// The number of requests per <see cref="Window"/> that counts as high load. That rate uses about a fifth of a CPU core.
+    /// </summary>
     public const int HighRequests = 200;
 
-    /// <summary>The time in which requests are counted.</summary>
+    /// <summary>The length of the interval over which requests are counted.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromMilliseconds(10);
 
     private Instant _windowEnd = Instant.Origin;

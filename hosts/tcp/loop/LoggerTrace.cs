@@ -13,7 +13,8 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
     // connecting simultaneously.
     private readonly RateLimitedLogger _sessionLog = new(log, SessionLines, TimeSpan.FromMinutes(1));
 
-    // A znode's history names the sessions that wrote it. A separate rate limit keeps readers from suppressing those sessions' addresses.
+    // Disconnects of sessions that have written get their own rate limit, so that read-only sessions cannot crowd them out. A znode's
+    // history names the sessions that wrote it, and these log lines map those sessions to client addresses.
     private readonly RateLimitedLogger _writerLog = new(log, SessionLines, TimeSpan.FromMinutes(1));
 
     public bool SeesRequests => audit is not null;

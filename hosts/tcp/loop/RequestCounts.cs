@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The number of requests of a client, or for a znode.</summary>
+/// <summary>The number of requests that came from one client, or that addressed one znode.</summary>
 internal sealed record RequestCount(string Name, long Count);
 
-/// <summary>Counts the requests of each client and for each path, while an operator watches. Kernel thread only.</summary>
+/// <summary>Counts requests per client and per path while an operator is monitoring traffic. Kernel thread only.</summary>
 internal sealed class RequestCounts
 {
     private const int ListedMax = 10;

@@ -21,7 +21,8 @@ internal readonly struct TcpPorts(
         client.EndAdmission();
         if (budget.IsExhausted)
         {
-            unflushed.Flush();   // early, since only a send shows which clients do not read
+            // Flush before the batch ends: only a send attempt reveals which clients are not reading, and should be evicted.
+            unflushed.Flush();
             budget.MakeRoom();
         }
         if (!client.Output.Append(frames))

@@ -10,7 +10,7 @@ public sealed record PeerOptions
 
     internal const int KeepAliveCheckSeconds = 2;
 
-    /// <summary>How long a member waits for each step of a handshake with another.</summary>
+    /// <summary>The timeout for each step of a peer handshake.</summary>
     internal static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Gets or initializes the listen address for peer connections.</summary>
@@ -52,7 +52,7 @@ public sealed record PeerOptions
     /// </summary>
     public bool Insecure { get; init; }
 
-    /// <summary>The largest number of unsent bytes for a member. Above it, the link is closed and restored.</summary>
+    /// <summary>The limit on unsent bytes queued for one peer. If it is exceeded, the link is closed and then reconnected.</summary>
     internal long UnsentBytesMax { get; init; } = 32 << 20;
 
     /// <summary>The real time between two keepalive checks of a link. Only tests change it.</summary>

@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The rules of auth_to_local, which map Kerberos principals to short names. The first rule that applies counts.</summary>
+/// <summary>The auth_to_local rules, which map Kerberos principals to short names. The first matching rule wins.</summary>
 internal sealed partial class PrincipalRules
 {
-    /// <summary>What the rules must be, for error messages.</summary>
+    /// <summary>A description of the valid rule syntax, for error messages.</summary>
     public const string Expected = "expected DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces. "
         + @"Patterns use .NET syntax: write [a-z] for \p{Lower}, and + for ++. "
         + @"Do not use named groups or \ before a digit, and write [Kk] for (?i)k. A character class must not contain [ or &&. "
@@ -11,7 +11,10 @@ internal sealed partial class PrincipalRules
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>A rule takes the realm and the components of a principal, and the realm of the server. Null if it does not apply.</summary>
+    /// <summary>
+    /// The compiled rules. Each takes a principal (its realm, then its components) and the server's realm, and returns the short name, or
+    /// null if the rule does not match.
+    /// </summary>
     private readonly Func<string[], string?, string?>[] _rules;
 
     private PrincipalRules(string text) => (Text, _rules) = (text, [.. Rule().Matches(text).Select(Compile)]);
@@ -19,7 +22,7 @@ internal sealed partial class PrincipalRules
     /// <summary>The rules as the operator has written them.</summary>
     public string Text { get; }
 
-    /// <summary>The rule DEFAULT alone: principals of the server's realm get their first component.</summary>
+    /// <summary>The rule set that contains only DEFAULT, which maps a principal in the server's realm to its first component.</summary>
     public static PrincipalRules Default { get; } = new("DEFAULT");
 
     /// <summary>Parses rules; null if the text is not valid.</summary>
@@ -35,7 +38,7 @@ internal sealed partial class PrincipalRules
         }
     }
 
-    /// <summary>Returns the short name of a principal; null if no rule gives it one without / and @.</summary>
+    /// <summary>Returns a principal's short name; null if no rule matches, or if the resulting name is empty or contains / or @.</summary>
     /// <param name="parts">The realm of the principal, then its components.</param>
     /// <param name="ownRealm">The realm of the server.</param>
     public string? ShortName(string[] parts, string? ownRealm) =>
@@ -68,11 +71,14 @@ internal sealed partial class PrincipalRules
     }
 
     /// <summary>
-    /// As in Java, \w and \d match only ASCII. The inner Regex rejects unknown escapes, which ECMAScript mode would ignore.
+    /// Compiles a pattern in ECMAScript mode, so that \w and \d match only ASCII, as in Java. The pattern is first parsed in the default
+    /// mode to reject unknown escapes, which ECMAScript mode would accept.
     /// </summary>
     private static Regex PatternOf(string text) => new(new Regex(text).ToString(), RegexOptions.ECMAScript, MatchTimeout);
 
-    /// <summary>Replaces Java's \Q…\E, which .NET lacks. Rules that tools have generated quote each realm in this way.</summary>
+    /// <summary>
+    /// Converts Java's \Q…\E quoting, which .NET does not support, to escaped text. Tool-generated rules quote realm names this way.
+    /// </summary>
     private static string Unquote(Group pattern) =>
         Escape().Replace(pattern.Value, static it => it.Groups["text"] is { Success: true } text ? Regex.Escape(text.Value) : it.Value);
 

@@ -6,15 +6,17 @@ internal sealed record SaslOptions
     /// <summary>The JAAS file with the users and the Kerberos key of the server (java.security.auth.login.config).</summary>
     public required string JaasFile { get; init; }
 
-    /// <summary>The name of the section for the server (sasl.serverconfig).</summary>
+    /// <summary>The name of the server's section in the JAAS file (sasl.serverconfig).</summary>
     public string Section { get; init; } = "Server";
 
-    /// <summary>Whether the identity of a Kerberos client lacks the host of its principal (kerberos.removeHostFromPrincipal).</summary>
+    /// <summary>
+    /// Whether to strip the host from a Kerberos principal to form the client's identity (kerberos.removeHostFromPrincipal).
+    /// </summary>
     public bool RemovesHost { get; init; }
 
     /// <summary>
-    /// Whether the identity of a Kerberos client lacks the realm of its principal (kerberos.removeRealmFromPrincipal). Other realms are
-    /// kept unless a rule maps them, so that their users are not mistaken for users of the default realm.
+    /// Whether to strip the default realm from a Kerberos principal to form the client's identity (kerberos.removeRealmFromPrincipal).
+    /// Other realms are kept unless a rule maps them, so that their users are not mistaken for users of the default realm.
     /// </summary>
     public bool RemovesRealm { get; init; }
 

@@ -76,10 +76,10 @@ public sealed record TlsOptions
     /// </summary>
     public bool UnifiesPort { get; init; }
 
-    /// <summary>The hosts by which clients may know the server.</summary>
+    /// <summary>Returns the host names and addresses that clients may use to reach this server.</summary>
     internal Func<string[]> OwnHosts { get; init; } = static () => [];
 
-    /// <summary>The hosts in the server lines of all members.</summary>
+    /// <summary>The host of every member, from the <c>server.N</c> configuration lines.</summary>
     internal string[] MemberHosts { get; init; } = [];
 
     /// <summary>Returns the file paths, omitting passwords.</summary>

@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// Checks that a linked member can also be reached at its address. Otherwise a wrong address or a firewall would be noticed only when the
-/// link is lost and cannot be restored.
+/// Checks that a connected peer also accepts new connections at its configured address. Without this check, a wrong address or a firewall
+/// would go unnoticed until the existing link drops and cannot be reestablished.
 /// </summary>
 internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServices services)
 {
@@ -10,22 +10,27 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     private static readonly TimeSpan LinkPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The grace period before a warning: the member may be about to stop, or may not have applied the same reconfig yet.
+    /// How long an address must stay unreachable before a warning is logged. A brief failure is normal: the peer may be shutting down, or
+    /// may not have applied the latest reconfig yet.
     /// </summary>
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(5);
 
     private ulong _foundProcess;
-    private volatile TaskCompletionSource? _lost;   // completes when a reached address has failed
+    // Completed by Confirm when the address stops answering, which wakes Run to probe again.
+    private volatile TaskCompletionSource? _lost;
 
     /// <summary>
-    /// The id of the member process that recently answered at the address; 0 if none did. After a restart, it must answer again.
+    /// The process id of the peer that recently answered a probe at this address; 0 if none did. A restarted peer has a new process id, so
+    /// it counts as reached only after another probe.
     /// </summary>
     public ulong Reached { get; private set; }
 
-    /// <summary>Why the last attempt failed while the member was linked; null if it succeeded, or there was none.</summary>
+    /// <summary>Why the last probe of the connected peer failed; null if it succeeded, or if there has been none.</summary>
     public LinkFailure? Failure { get; private set; }
 
-    /// <summary>Returns whether a process, and no other with its id, listens at one of the addresses of a member.</summary>
+    /// <summary>
+    /// Returns whether the given process answers at one of the member's addresses. Another process with the same server id does not count.
+    /// </summary>
     public static async Task<bool> Listens(PeerSlot slot, ulong process, PeerServices services)
     {
         foreach (var address in slot.Addresses)
@@ -44,7 +49,8 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         var isReported = false;
         while (slot.Checks.GetValueOrDefault(address) == this)
         {
-            // A member without a link may be down. It may reconnect by dialing us, which proves nothing about its address.
+            // Do not probe a disconnected member, which may simply be down. Probing resumes when it reconnects, because an inbound
+            // connection does not prove that its address works.
             if (slot.LinkedAddress is null)
                 (begun, Failure) = (SystemClock.Instant(), null);
             else if ((Failure = await FindProblemOrDuplicate()) is not { } problem)
@@ -54,7 +60,8 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
                 isReported = false;
                 onReached();
                 begun = SystemClock.Instant() + Interval;
-                var linkEnded = slot.LinkEnded;   // read first, so that it cannot belong to a later link
+                // Read LinkEnded before checking LinkedProcess, so that we never wait on a newer link than the one we checked.
+                var linkEnded = slot.LinkEnded;
                 if (Reached == slot.LinkedProcess)
                     await Task.WhenAny(linkEnded, lost.Task, Task.Delay(Interval));
             }
@@ -82,7 +89,10 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         _lost?.TrySetResult();
     }
 
-    /// <summary>Tries once, as <see cref="FindProblem"/>. Also reports a second process with this id, or a wrong secret.</summary>
+    /// <summary>
+    /// Probes the address like <see cref="FindProblem"/>, but also fails if the process that answers is a second one with the connected
+    /// peer's server id, or is known to have the wrong secret.
+    /// </summary>
     public async Task<LinkFailure?> FindProblemOrDuplicate() => await FindProblem() ?? slot.LinkedProcess switch
     {
         { } linked when linked != _foundProcess => new(address, PeerFaults.Describe(PeerFault.DuplicateId), null, PeerFault.DuplicateId),
@@ -97,7 +107,8 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         var (problem, isAccepted, _) = await Try(address.Host);
         if (!isAccepted || HostConnector.FormerAddresses(address.Host) is not { Length: > 1 } all)
             return problem;
-        // Each address of the name may lead to another program. A dialer tries them in turn.
+        // The host name resolves to several IP addresses, each of which may reach a different server. Probe them all, because a dialer may
+        // use any of them.
         var attempts = Array.ConvertAll(all, it => Try($"{it}"));
         await Task.WhenAny(Task.WhenAll(attempts), Task.Delay(problem is null ? RetryInterval * 2 : PeerOptions.HandshakeTimeout));
         var found = attempts.Where(static it => it is { IsCompletedSuccessfully: true, Result.Problem: null })

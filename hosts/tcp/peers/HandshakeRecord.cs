@@ -3,13 +3,16 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The kind of a handshake record.</summary>
 internal enum HandshakeRecordKind : byte
 {
-    /// <summary>The ids of both members; the payload is a nonce.</summary>
+    /// <summary>Opens the handshake. It carries the sender's and the recipient's server ids, and a nonce as its payload.</summary>
     Hello = 1,
     /// <summary>The payload proves that the sender knows the secret.</summary>
     Proof = 2,
     /// <summary>The link is refused; the fault says why.</summary>
     Refusal = 3,
-    /// <summary>The payload is a proof that covers no certificates. Once both sides have sent one, TLS starts.</summary>
+    /// <summary>
+    /// Asks to start TLS. The payload proves that the sender knows the secret, but is not yet bound to any TLS certificate. TLS starts once
+    /// both sides have sent this record.
+    /// </summary>
     StartTls = 4,
 }
 
@@ -51,7 +54,7 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
 
     public ReadOnlySpan<byte> Payload => _bytes.Slice(PayloadAt, PayloadLength);
 
-    /// <summary>Checks the first bytes of a record.</summary>
+    /// <summary>Checks the magic and the protocol version at the start of a record.</summary>
     public static PeerFault Check(ReadOnlySpan<byte> prefix)
     {
         if (!prefix.StartsWith(Magic))

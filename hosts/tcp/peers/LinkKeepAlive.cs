@@ -29,7 +29,9 @@ internal sealed class LinkKeepAlive
     private LinkActivity _previous;
     private TimeSpan _sinceSend, _sinceReceive;
 
-    /// <summary>Counts one <see cref="CheckInterval"/>, and returns the action that is due.</summary>
+    /// <summary>
+    /// Advances the idle timers by one <see cref="CheckInterval"/>, and returns whether to ping the link, close it, or do nothing.
+    /// </summary>
     public KeepAliveAction Check(LinkActivity activity)
     {
         _sinceSend = activity.Sends == _previous.Sends ? _sinceSend + CheckInterval : TimeSpan.Zero;

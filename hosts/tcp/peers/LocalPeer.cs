@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The identity of this server towards other members.</summary>
+/// <summary>The identity that this server presents to its peers.</summary>
 /// <param name="id">The id of the server.</param>
 /// <param name="secret">The secrets of the configuration; null for none.</param>
 /// <param name="secretFile">Reloadable secrets that override the configured ones; null if there is no secret file.</param>

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Connects to a member, and again whenever the link has ended.</summary>
+/// <summary>Connects to one peer, and reconnects whenever the link drops.</summary>
 /// <param name="slot">The slot of the member.</param>
 /// <param name="services">The services that all links share.</param>
 /// <param name="dialDelay">How long to wait for the member to connect first.</param>
@@ -17,9 +17,9 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Backoff _backoff = new(FirstRetry, LastRetry);
-    private readonly ConcurrentDictionary<IPEndPoint, long> _tried = new();   // since the last link
+    private readonly ConcurrentDictionary<IPEndPoint, long> _tried = new();   // the endpoints dialed since the last successful link
 
-    /// <summary>Connects until it is stopped. An existing link stays open.</summary>
+    /// <summary>Keeps reconnecting until <paramref name="stop"/> is cancelled. Cancelling does not close an established link.</summary>
     public async Task Run(CancellationToken stop)
     {
         var attempts = 0;
@@ -47,7 +47,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         }
         catch (OperationCanceledException)
         {
-            // Stopped.
+            // Cancellation is the normal way to stop the dialer.
         }
     }
 
@@ -82,7 +82,8 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     }
 
     /// <summary>
-    /// Connects, falling back to a host name's previous addresses if it no longer resolves. The handshake verifies the member.
+    /// Connects to the given address. If its host name no longer resolves, tries the IP addresses that it resolved to before. That is safe,
+    /// because the handshake verifies which member answers.
     /// </summary>
     private async Task<Socket> Open(PeerAddress address, CancellationToken stop)
     {
@@ -120,7 +121,9 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         PeerSocket? link = null;
         try
         {
-            pending.TryEnter(room: null);   // no limit, so that unauthenticated callers cannot crowd out our own dials
+            // Outbound handshakes are exempt from the limit on pending handshakes, so that unauthenticated inbound connections cannot crowd
+            // them out.
+            pending.TryEnter(room: null);
             var fault = await greeting.Initiate(slot.Id);
             if (fault != PeerFault.None)
                 return Fail(greeting.FailureOf(fault, address), fault != PeerFault.Incomplete);

@@ -29,10 +29,10 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
 {
     private readonly byte[] _record = new byte[HandshakeRecord.Length];
     private readonly PeerSecrets _secrets = self.Secrets;
-    private byte[] _secret = self.Secrets.Own;   // the responder changes to the one that the initiator has used
+    private byte[] _secret = self.Secrets.Own;   // a responder switches to whichever accepted secret the initiator used
     private byte[] _initiatorHello = [], _responderHello = [];
 
-    /// <summary>The connection; inside TLS once that has started.</summary>
+    /// <summary>The connection to the peer. It is replaced by the TLS transport once TLS has started.</summary>
     public Transport Transport { get; private set; } = transport;
 
     /// <summary>The id that the peer has sent; authenticated once the handshake has completed.</summary>
@@ -42,7 +42,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
 
     public bool IsRefusedByPeer { get; private set; }
 
-    /// <summary>Whether the secret of the completed handshake is still one of this member's.</summary>
+    /// <summary>Whether this member still accepts the secret that the handshake used. Secret rotation may have removed it since.</summary>
     public bool IsSecretAccepted => self.Secrets.Accepted.Any(secret => secret.AsSpan().SequenceEqual(_secret));
 
     private static ReadOnlySpan<byte> InitiatorRole => "caller"u8;
@@ -87,7 +87,9 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
         return PeerFault.None;
     }
 
-    /// <summary>Checks whether a member can be reached, without a link. It can be this member.</summary>
+    /// <summary>
+    /// Checks that the expected member answers, by exchanging hellos without establishing a link. A member may probe itself.
+    /// </summary>
     public async Task<PeerFault> Probe(ServerId expected)
     {
         var fault = await ExchangeHellos(expected);
@@ -114,8 +116,14 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
         return fault == PeerFault.None ? fault : await Refuse(fault);
     }
 
-    /// <summary>Responds to the handshake, up to the initiator's proof. Call <see cref="Accept"/> or <see cref="Refuse"/> next.</summary>
-    /// <param name="hasWrongCertificate">Asked before the hello is answered, so that a probe is refused where a link would be.</param>
+    /// <summary>
+    /// Runs the handshake as the responder, until the initiator's proof is verified. On success, call <see cref="Accept"/> or
+    /// <see cref="Refuse"/> next.
+    /// </summary>
+    /// <param name="hasWrongCertificate">
+    /// Returns whether the peer's certificate is wrong for the id that it claims. Called before the hello is answered, so that a probe,
+    /// which ends after the hellos, is rejected just as a link would be.
+    /// </param>
     public async Task<PeerFault> Respond(Func<ServerId, bool> hasWrongCertificate)
     {
         var fault = await Receive(HandshakeRecordKind.Hello);
@@ -159,7 +167,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
         return PeerFault.None;
     }
 
-    /// <summary>Describes a fault that the initiator has met at an address.</summary>
+    /// <summary>Builds the error description and remedy for a handshake that failed while dialing the given address.</summary>
     public LinkFailure FailureOf(PeerFault fault, PeerAddress address) => new(
         address, PeerFaults.Describe(fault) + (IsRefusedByPeer ? " (reported by that member)" : ""),
         PeerFaults.Remedy(fault, Peer, found: new HandshakeRecord(_record).From), fault);
@@ -224,7 +232,9 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
     private Task Send(byte[] record) => Transport.SendAll(record).AsTask();
 
     /// <summary>Receives a record of the expected kind. If the peer has refused, returns its fault.</summary>
-    /// <remarks>It reads no byte beyond the record, so nothing that was sent before TLS can count as sent inside it.</remarks>
+    /// <remarks>
+    /// It never reads past the end of the record, so plaintext sent before TLS starts cannot be mistaken for TLS-protected data.
+    /// </remarks>
     private async Task<PeerFault> Receive(HandshakeRecordKind expected)
     {
         for (var filled = 0; filled < HandshakeRecord.Length;)
@@ -235,7 +245,8 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
             filled += received;
             if (filled < HandshakeRecord.PrefixLength)
                 continue;
-            // Check before the rest has arrived: a peer that speaks another protocol may wait for a reply to fewer bytes.
+            // Check the prefix without waiting for the whole record: a client of another protocol may send fewer bytes and then wait for a
+            // reply.
             var fault = HandshakeRecord.Check(_record);
             if (fault != PeerFault.None)
                 return fault;

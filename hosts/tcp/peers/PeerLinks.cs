@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// The links of this server with the other members: one ordered stream of frames with each, restored when it ends. Their events are inputs
-/// for the kernel thread.
+/// Manages this server's peer links: one ordered stream of frames per peer, reconnected when it drops. Connects, disconnects and received
+/// frames are passed to the kernel thread as inputs.
 /// </summary>
 /// <remarks>
 /// The member with the higher id connects, and only while there is no link. So each pair has one connection, and no simultaneous connects;
@@ -57,23 +57,23 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The secrets and certificates that are read again when their files change.</summary>
     public IReadOnlyList<Reloadable> Files { get; }
 
-    /// <summary>The TLS with certificates from files; null if there are none.</summary>
+    /// <summary>The peer TLS configuration that uses the operator's certificate files; null if none are configured.</summary>
     public PeerTls? Tls => _services.Tls;
 
     /// <summary>The host at which other members reach this one; null if it is unknown.</summary>
     public string? OwnHost { get; private set; }
 
-    /// <summary>Whether a member seems to run on another machine.</summary>
+    /// <summary>Whether any peer appears to run on another machine.</summary>
     public bool HasRemote => _slots.Any(static slot => slot?.IsRemote == true);
 
     /// <summary>The addresses of this machine at which the linked members reach it.</summary>
     public IEnumerable<IPAddress> ReachedAt =>
         _slots.Select(static slot => slot?.LinkedAddress is null ? null : slot.ProbedAt).OfType<IPAddress>();
 
-    /// <summary>Whether the member list has this server.</summary>
+    /// <summary>Whether this server is in the cluster's current member list.</summary>
     public bool IsMember { get; set; }
 
-    /// <summary>Called when <see cref="Contacts"/> may have grown.</summary>
+    /// <summary>Called whenever a peer answers an address probe, which may change <see cref="Contacts"/>.</summary>
     public Action? OnReached { get; set; }
 
     /// <summary>Binds a port for other members.</summary>
@@ -89,7 +89,7 @@ internal sealed class PeerLinks : IDisposable
         _members = members;
     }
 
-    /// <summary>Begins to connect.</summary>
+    /// <summary>Starts dialing the peers.</summary>
     public void Start()
     {
         lock (_gate)
@@ -99,13 +99,14 @@ internal sealed class PeerLinks : IDisposable
         }
     }
 
-    /// <summary>Applies a new list of members. Removed members are not connected again; an existing link stays open.</summary>
+    /// <summary>Applies a new member list. Removed members are no longer dialed, but existing links to them stay open.</summary>
     public void UpdateMembers(IReadOnlyList<EnsembleMember> members)
     {
         lock (_gate)
         {
             _members = members;
-            // This server's own line may have no address, as with 0.0.0.0. Its entry from the member list then comes later in the sequence.
+            // This server may be listed twice. Skip its configured entry if that has no usable address (0.0.0.0, for example), and use its
+            // entry from the cluster's member list, which comes later.
             var self = members.FirstOrDefault(member => member.Id == _services.Self.Id && member.PeerAddress is not "");
             OwnHost = PeerAddress.TryParse(self?.PeerAddress ?? "", out var own) ? own.Host : OwnHost;
             _services.Tls?.OwnHost = OwnHost;
@@ -134,13 +135,15 @@ internal sealed class PeerLinks : IDisposable
     public string[] Contacts() =>
         [.. _slots.OfType<PeerSlot>().SelectMany(static slot => slot.Checks).Select(static it => Contact(it.Value.Reached, it.Key))];
 
-    /// <summary>Returns the ids of the linked servers whose process has lately answered at their address.</summary>
+    /// <summary>
+    /// Returns the ids of the connected peers whose current process has recently answered a probe at one of their addresses.
+    /// </summary>
     public byte[] ReachedServers() =>
         [.. from slot in _slots.OfType<PeerSlot>()
             where slot.Checks.Values.Any(check => check.Reached == slot.LinkedProcess)
             select slot.Id.Value];
 
-    /// <summary>Returns the last attempt for each address of each linked member.</summary>
+    /// <summary>Returns the result of the latest probe of each address of each connected peer.</summary>
     public ContactAttempt[] Attempts() =>
         [.. from slot in _slots.OfType<PeerSlot>()
             where slot.LinkedAddress is not null
@@ -148,7 +151,8 @@ internal sealed class PeerLinks : IDisposable
             select new ContactAttempt(_services.Self.Id.Value, slot.Id.Value, check.Key, check.Value.Failure)];
 
     /// <summary>
-    /// Returns the entry that a server's <see cref="Contacts"/> has once it reaches this member; null if the member is not connected.
+    /// Returns the process@address string that appears in a server's <see cref="Contacts"/> once it has reached the given member; null if
+    /// that member is not connected.
     /// </summary>
     public string? ContactOf(EnsembleMember member) =>
         (member.Id == _services.Self.Id ? _services.Self.ProcessId : SlotOf(member.Id).LinkedProcess) is { } process
@@ -163,15 +167,21 @@ internal sealed class PeerLinks : IDisposable
 
     public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;
 
-    /// <summary>Returns why the last attempt to connect to a server failed; null if there was a link since.</summary>
+    /// <summary>Returns why the last attempt to connect to the given server failed; null if a link has been established since.</summary>
     public LinkFailure? FailureOf(ServerId id) => SlotOf(id).Failure;
 
-    /// <summary>Returns from where a linked server has connected, if it does not listen at the member's address; otherwise null.</summary>
+    /// <summary>
+    /// Detects a connected server that does not listen at any address listed for its id. Returns the address that it connected from; null
+    /// if it does listen there, or is not connected.
+    /// </summary>
     public async Task<string?> FindMisplaced(ServerId id) =>
         SlotOf(id) is { LinkedProcess: { } process, LinkedAddress: { } from } slot
         && !await AddressCheck.Listens(slot, process, _services) ? from : null;
 
-    /// <summary>Returns why no server with an id can be reached at an address, or that a second one is there; otherwise null.</summary>
+    /// <summary>
+    /// Probes the given address for the given server. Returns a failure if that server is unreachable there, or if a second process with
+    /// the same id answers; otherwise null.
+    /// </summary>
     public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) =>
         new AddressCheck(SlotOf(id), address, _services).FindProblemOrDuplicate();
 
@@ -214,11 +224,13 @@ internal sealed class PeerLinks : IDisposable
     private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address.Canonical()}";
 
     /// <summary>
-    /// Returns the addresses that the certificate of a caller without a server line may match. The autopilot's file may list only new
-    /// servers, so the existing members that connect to them have no line. Matching another line is enough, since that certificate's holder
-    /// could already connect with that line's id, or join in place of this server. Accepting any trusted certificate would let a foreign
-    /// cluster in.
+    /// Returns the addresses against which to verify the certificate of a connecting peer that has no <c>server.N</c> line.
     /// </summary>
+    /// <remarks>
+    /// The autopilot's members file may list only the new servers, so the existing members that connect to them have no line. Such a peer
+    /// is accepted if its certificate matches another server's line. That grants nothing new: the certificate's holder could already
+    /// connect with that server's id, or join in place of this server. Accepting every trusted certificate would let a foreign cluster in.
+    /// </remarks>
     private PeerAddress[] AddressesForUnlisted()
     {
         if (!_hasMembersFile)

@@ -13,7 +13,8 @@ internal sealed class PeerListener(
     private const int Backlog = 128;
 
     /// <summary>
-    /// Rate-limited, because an attacker can defeat the duplicate filter by varying the rejection reason, such as the certificate name.
+    /// The log for rejected connections. It is rate-limited, because an attacker can get past the duplicate-message filter by varying the
+    /// rejection reason, for example with different certificate names.
     /// </summary>
     private readonly RateLimitedLogger _refusals = new(services.Log, linesMax: 20, TimeSpan.FromSeconds(10));
 
@@ -77,7 +78,8 @@ internal sealed class PeerListener(
         finally
         {
             if (link is null)
-                greeting.Transport.Dispose();   // or attackers could pile up the native memory of TLS sessions
+                // Dispose promptly, or an attacker could pile up the native memory of rejected TLS sessions.
+                greeting.Transport.Dispose();
         }
     }
 
@@ -120,7 +122,7 @@ internal sealed class PeerListener(
         return link;
     }
 
-    /// <summary>Waits for the first byte of a connection, which stays unread.</summary>
+    /// <summary>Peeks at the connection's first byte, and returns whether it starts a TLS handshake.</summary>
     private static async Task<bool> BeginsWithTls(Socket socket, Transport plain)
     {
         await plain.Receive(Memory<byte>.Empty);
@@ -129,7 +131,7 @@ internal sealed class PeerListener(
 
     private PeerSocket? Refuse(string caller, string why)
     {
-        // Limit the rate per address and reason; the port differs each time.
+        // Suppress repeats of the same IP address and reason. The source port is left out, because it changes with every connection.
         if (services.LogLimiter.Allows(caller[..Math.Max(0, caller.LastIndexOf(':'))] + why))
             HostLog.CallerRefused(_refusals, caller, why);
         return null;

@@ -11,20 +11,23 @@ internal sealed class PeerSecrets(string? text)
 {
     private const int LengthMin = 16;
 
-    /// <summary>What a secret must be, for error messages.</summary>
+    /// <summary>A description of a valid secret, for error messages.</summary>
     public static readonly string Expected = $"expected one secret of at least {LengthMin} characters per line, for example from openssl "
         + "rand -base64 32. A secret must be UTF-8, contain no spaces, and begin with a letter, a digit, or one of +/-_. "
         + "Comments must begin with #";
 
-    /// <summary>The secret that this member proves to know; empty if there is none.</summary>
+    /// <summary>The secret with which this member authenticates itself; empty if none is configured.</summary>
     public byte[] Own => Accepted[0];
 
-    /// <summary>All secrets. Without any it has an empty one: the proofs then only show that both sides have the same hellos.</summary>
+    /// <summary>
+    /// The secrets accepted from peers. If none is configured, the list holds one empty secret, and the handshake proofs then show only
+    /// that both sides saw the same hello records.
+    /// </summary>
     public IReadOnlyList<byte[]> Accepted { get; } = [.. Lines(text).DefaultIfEmpty("").Select(Encoding.UTF8.GetBytes)];
 
     public bool HasSecret => Own.Length > 0;
 
-    /// <summary>Whether a text has secrets, and each is long enough.</summary>
+    /// <summary>Whether the given text contains at least one secret, and every secret is long enough and well-formed.</summary>
     /// <remarks>
     /// Rejects lines that look like a heading, a placeholder or an encrypted file's header: one guessable line would let an attacker in.
     /// </remarks>
@@ -32,7 +35,7 @@ internal sealed class PeerSecrets(string? text)
         line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && !line.Any(char.IsWhiteSpace) && !ConfigFiles.HasLostBytes(line)
         && (char.IsLetterOrDigit(line[0]) || line[0] is '+' or '/' or '-' or '_'));
 
-    /// <summary>Reads the secrets from a file, and again when it has changed.</summary>
+    /// <summary>Loads the secrets from the given file, and reloads them whenever it changes.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
     public static Reloadable<PeerSecrets> Read(string file) => new([("quorate.peerSecretFile", file)], isWatched: true, () =>
     {

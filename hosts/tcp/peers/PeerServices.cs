@@ -26,8 +26,8 @@ internal sealed record PeerServices(
     private const int LinuxTcp = 6, LinuxUserTimeout = 18;
 
     /// <summary>
-    /// Peer connections count against the gate's capacity but take no TLS slots. So they share one worker thread, which bounds the CPU time
-    /// that attackers can use.
+    /// The admission gate for peer handshakes. They count against its capacity, but never take a TLS slot, so they all run on a single
+    /// worker thread. That bounds the CPU time that attackers can consume.
     /// </summary>
     private readonly SocketGate _gate = new("quorate members", new(
         TlsWorkers: 0, Handshakes: 0, PeerOptions.HandshakeTimeout, TimeoutWhenFull: TimeSpan.FromMilliseconds(200),
@@ -36,24 +36,27 @@ internal sealed record PeerServices(
     /// <inheritdoc cref="PeerOptions.KeepAliveCheckInterval"/>
     public required TimeSpan KeepAliveCheckInterval { get; init; }
 
-    /// <summary>The secrets if they come from a file.</summary>
+    /// <summary>The reloadable peer secrets; null if they do not come from a file.</summary>
     public Reloadable<PeerSecrets>? SecretFile { get; init; }
 
-    /// <summary>The TLS of the links that do not use <see cref="Tls"/>; null without a secret.</summary>
+    /// <summary>
+    /// TLS with a generated certificate, for links that do not use <see cref="Tls"/>; null if no peer secret is configured.
+    /// </summary>
     public SecretTls? SecretTls { get; init; }
 
-    /// <summary>Whether this member's connections begin with a plaintext hello, although it has <see cref="Tls"/>.</summary>
+    /// <summary>Whether outbound peer connections start with a plaintext hello even if <see cref="Tls"/> is configured.</summary>
     public bool DialsPlain { get; init; }
 
     /// <summary>Whether the peer port accepts connections that begin with a plaintext hello, although it has <see cref="Tls"/>.</summary>
     public bool AcceptsPlain { get; init; }
 
     /// <summary>
-    /// Whether each caller must prove that it is a member. If not, listening on additional addresses could let attackers in.
+    /// Whether every inbound peer connection must authenticate, by secret or by certificate. If not, the peer port binds only one address,
+    /// because additional ones could expose it to attackers.
     /// </summary>
     public bool Authenticates => Self.Secrets.HasSecret || (Tls is not null && !AcceptsPlain);
 
-    /// <summary>Connects to a host for a link.</summary>
+    /// <summary>Opens a TCP connection to a peer.</summary>
     public Task<Socket> Connect(
         string host, int port, TimeSpan timeout, ConcurrentDictionary<IPEndPoint, long>? tried, CancellationToken cancel) =>
         HostConnector.Connect(host, port, timeout, tried, cancel, Mailbox.Poller is null ? null : SocketWaiter.Connect);
@@ -62,13 +65,18 @@ internal sealed record PeerServices(
     public PlainTransport TransportOf(Socket socket) =>
         Mailbox.Poller is { } poller ? new PeerTransport(socket, poller) : new PlainTransport(socket);
 
-    /// <summary>Returns the transport of a connection to a member, after the handshake of <see cref="Tls"/> if there is one.</summary>
+    /// <summary>
+    /// Runs the TLS handshake on an outbound peer connection, and returns the encrypted transport. Returns <paramref name="plain"/>
+    /// unchanged if outbound connections do not use <see cref="Tls"/>.
+    /// </summary>
     public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, Transport plain, string host)
     {
         if (Tls is null || DialsPlain)
             return (plain, null);
         var pending = PendingOf(socket);
-        pending.TryEnter(room: null);   // no limit, so that unauthenticated callers cannot crowd out our own dials
+        // Outbound handshakes are exempt from the limit on pending handshakes, so that unauthenticated inbound connections cannot crowd
+        // them out.
+        pending.TryEnter(room: null);
         try
         {
             return await Tls.Authenticate(pending, plain, host);
@@ -76,20 +84,27 @@ internal sealed record PeerServices(
         finally
         {
             pending.Leave();
-            // The handshake ends on the only worker of the gate. A caller that waited there for another handshake would deadlock.
+            // Get off the admission gate's only worker thread, on which the handshake completes. A caller that blocked that thread waiting
+            // for another handshake would deadlock.
             await Task.Yield();
         }
     }
 
-    /// <summary>Prepares the handshake of a link. The connection must be in the gate while the handshake runs.</summary>
+    /// <summary>
+    /// Creates the peer handshake for a connection. <paramref name="pending"/> must stay registered with the admission gate while the
+    /// handshake runs.
+    /// </summary>
     public PeerHandshake HandshakeOn(Transport transport, PendingSocket pending, bool isInitiator) =>
         new(Self, transport, () => SecretTls!.Start(pending, transport, isInitiator));
 
-    /// <summary>Prepares a connection for the gate of the members.</summary>
+    /// <summary>Wraps the given socket so that it can enter the admission gate for peer handshakes.</summary>
     public PendingSocket PendingOf(Socket socket) =>
         new(_gate, socket, SocketListener.Unmapped(socket.RemoteEndPoint).Address, PeerOptions.HandshakeTimeout);
 
-    /// <summary>Creates a link. It ends when the secret or the certificate with which it began is no longer accepted.</summary>
+    /// <summary>
+    /// Creates a link from a completed handshake. The link is aborted if the secret or certificate that authenticated it stops being
+    /// accepted.
+    /// </summary>
     public PeerSocket Link(PeerHandshake greeting, string place, PlainTransport plain, TlsHandshake? tls)
     {
         (plain as PeerTransport)?.MoveToPoller();

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The slot of another member: its addresses, and the single link with it.</summary>
+/// <summary>The connection state for one peer: its addresses, and at most one link to it.</summary>
 /// <remarks>
 /// A member connects only if it has no link. So if a connection arrives while a link exists, either the peer has lost its end, or it is
 /// another process. If it is the same process, the new connection replaces the old link. If it is another process, the old link is pinged.
@@ -21,7 +21,7 @@ internal sealed class PeerSlot(ServerId id)
 
     public ServerId Id { get; } = id;
 
-    /// <summary>The addresses of the member. If there are several, one of them is correct.</summary>
+    /// <summary>The peer's known addresses. If there are several, some may be out of date, so the dialer tries each in turn.</summary>
     public PeerAddress[] Addresses
     {
         get => _addresses;
@@ -34,14 +34,18 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>The id of the peer's process on the current link; null if there is none.</summary>
     public ulong? LinkedProcess => _link is { Ended.IsCompleted: false } link ? link.ProcessId : null;
 
-    /// <summary>Why the last attempt to connect failed; null if there was a link since.</summary>
+    /// <summary>Why the last attempt to connect failed; null if a link has been established since.</summary>
     public LinkFailure? Failure { get; set; }
 
-    /// <summary>From where and when a server with a trusted certificate was last refused, because no member has this id.</summary>
+    /// <summary>
+    /// The source address and time of the last connection that had a trusted certificate, but was rejected because no member has this
+    /// server id.
+    /// </summary>
     public UnlistedCall? Unlisted { get; set; }
 
     /// <summary>
-    /// The process that last connected with a wrong secret; null if there was a link since. Kept because probes do not check secrets.
+    /// The id of the peer process that last connected with a wrong secret; null if a link has been established since. Address probes do not
+    /// verify secrets, so they use this to report the mismatch.
     /// </summary>
     public ulong? WithWrongSecret { get; set; }
 
@@ -57,7 +61,9 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>Completes when there is no link.</summary>
     public Task LinkEnded => _link?.Ended ?? Task.CompletedTask;
 
-    /// <summary>Establishes a new link, after the previous one has ended.</summary>
+    /// <summary>
+    /// Establishes a new link, closing any existing one first. Fails if the existing link belongs to another process that should keep it.
+    /// </summary>
     /// <param name="processId">The id of the peer's process.</param>
     /// <param name="connect">Creates the link; called if nothing prevents it.</param>
     /// <param name="isAtAddress">Finds out whether a process listens at the member's address.</param>
@@ -96,7 +102,7 @@ internal sealed class PeerSlot(ServerId id)
         _link?.Abort();
     }
 
-    /// <summary>Decides whether the current link stays, so that the new connection is refused.</summary>
+    /// <summary>Returns true to keep the current link and reject the new connection, or false to replace the link.</summary>
     private static async Task<bool> KeepsLink(PeerSocket current, ulong newProcess, Func<ulong, Task<bool>>? isAtAddress)
     {
         if (current.ProcessId == newProcess)
@@ -107,7 +113,10 @@ internal sealed class PeerSlot(ServerId id)
         return !isNewProcessTheMember;
     }
 
-    /// <summary>A ping needs the kernel threads of both sides, which may be in a long batch. A probe needs neither of them.</summary>
+    /// <summary>
+    /// Returns whether the linked process, which has missed a ping, still answers a probe at its address. A missed ping does not prove that
+    /// it is dead: a ping needs both kernel threads, which may be busy with a long batch, whereas a probe needs neither.
+    /// </summary>
     private static async Task<bool> AnswersProbe(PeerSocket link, Func<ulong, Task<bool>> isAtAddress)
     {
         if (link.Ended.IsCompleted)

@@ -22,7 +22,7 @@ internal sealed class PeerSocket(
     private readonly LinkKeepAlive _keepAlive = new();
     private TaskCompletionSource? _answer;
     private int _questions;   // pings that are not answered yet
-    private int _sends;   // only a change matters, so a lost increment is harmless
+    private int _sends;   // Not incremented atomically: the keepalive check only looks for a change, so a lost increment is harmless.
     private volatile bool _isReceiving;
     private string? _endReason;
     private int _receiveBytes = ReceiveBytesMin;
@@ -39,11 +39,20 @@ internal sealed class PeerSocket(
         Ended = static () => { },
     };
 
-    /// <summary>Completes when the link has ended. The kernel learns that before any event of a new link with the same member.</summary>
+    /// <summary>
+    /// Completes when the link has ended. By then the disconnect is queued for the kernel, so it precedes every event of the next link to
+    /// the same peer.
+    /// </summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>The traffic so far. Receives are counted below TLS, because a slow link can take long to deliver one record.</summary>
-    /// <remarks>A pending receive does not prove that this side reads: the kernel thread completes it, and may be busy.</remarks>
+    /// <summary>
+    /// The traffic counters for the keepalive check. Receives are counted on the raw socket, because on a slow link a whole TLS record can
+    /// take a long time to arrive.
+    /// </summary>
+    /// <remarks>
+    /// This side counts as reading only if the socket has no unread bytes. A pending receive is not enough, because the kernel thread
+    /// completes it and may be busy.
+    /// </remarks>
     public LinkActivity Activity => new(_sends, plain.Receives, IsReading: _isReceiving && !plain.HasUnreadBytes);
 
     /// <summary>Receives until the link ends.</summary>
@@ -70,7 +79,8 @@ internal sealed class PeerSocket(
         }
         finally
         {
-            // Fix the reason before closing, because the peer's reconnect would then report this link as replaced.
+            // Capture the reason before closing the socket. Once it is closed, the peer may reconnect, and the log would wrongly say that a
+            // newer connection replaced this link.
             why = _endReason ?? why;
             transport.Dispose();
             services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.PeerDisconnected, Id, this));
@@ -124,7 +134,9 @@ internal sealed class PeerSocket(
         return false;
     }
 
-    /// <summary>Pings the peer if the link is idle, and closes the link if it is silent.</summary>
+    /// <summary>
+    /// Pings the peer if nothing has been sent for a while, and closes the link if nothing has been received for too long.
+    /// </summary>
     public void CheckActivity()
     {
         switch (_keepAlive.Check(Activity))
@@ -138,7 +150,9 @@ internal sealed class PeerSocket(
         }
     }
 
-    /// <summary>Runs the checks in the thread pool, so that a member whose kernel thread is busy still pings its peers.</summary>
+    /// <summary>
+    /// Runs the periodic keepalive checks on the thread pool, so that a member whose kernel thread is busy still pings its peers.
+    /// </summary>
     private async Task KeepAlive(PeriodicTimer checks)
     {
         try
@@ -197,8 +211,8 @@ internal sealed class PeerSocket(
     }
 
     /// <summary>
-    /// Handles an empty frame: a ping or its reply. If this side waits for a reply, it counts as that, so two simultaneous pings answer
-    /// each other.
+    /// Handles an empty frame, which is either a ping or the reply to one. It is taken as a reply if one of our pings is outstanding, so
+    /// two simultaneous pings answer each other.
     /// </summary>
     private void OnEmpty()
     {
@@ -224,7 +238,10 @@ internal sealed class PeerSocket(
         Output.Flush();
     }
 
-    /// <summary>Chooses a larger size for the next buffer after a full one, so that bulk transfers need fewer receives.</summary>
+    /// <summary>
+    /// Doubles the receive buffer size after a full buffer, so that bulk transfers need fewer receives, and halves it after a mostly empty
+    /// one.
+    /// </summary>
     private void Adapt(int filled, int room)
     {
         if (filled == room)

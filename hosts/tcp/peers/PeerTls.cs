@@ -13,7 +13,7 @@ internal sealed class PeerTls
     /// <exception cref="StartRefusedException">A file cannot be used.</exception>
     public PeerTls(TlsOptions options, bool verifyHosts)
     {
-        // The system's authorities would let the owner of any public certificate become a member.
+        // Require an explicit trust store. With the system's CAs, the owner of any public certificate could become a member.
         if (options.TrustStore is null)
             throw new StartRefusedException(
                 $"{PeerOptions.TrustStoreKey} is not set: specify a PEM, "
@@ -40,7 +40,10 @@ internal sealed class PeerTls
             + "If the host in the server line is wrong instead, correct that.");
     }
 
-    /// <summary>Returns why the revocation check would fail after a restart, which clears the cached responses. Never blocks.</summary>
+    /// <summary>
+    /// Returns a warning if this member's certificate fails a fresh revocation check; otherwise null. Cached responses can hide such a
+    /// failure until a member restarts. Never blocks.
+    /// </summary>
     public FileWarning? FindRevocation()
     {
         if (!_options.CheckRevocation)
@@ -53,12 +56,15 @@ internal sealed class PeerTls
             + "Changing the path requires a restart.");
     }
 
-    /// <summary>Says why other members would refuse this one after a restart with other files; null if they would not.</summary>
+    /// <summary>
+    /// Returns why other members would reject this one if it restarted with the given TLS options; null if they would accept it.
+    /// </summary>
     public string? FaultOf(TlsOptions next) => Certificates.Current.FaultOfSuccessor(
         _options, next, TlsCertificates.Read(next, PeerOptions.TlsPrefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
 
     /// <summary>
-    /// Makes each reload test a changed certificate against the other members first, because their trust stores may differ.
+    /// Makes each reload probe the peers with the new certificate, and keep the previous certificate if a peer rejects the new one. A local
+    /// check is not enough, because the peers' trust stores may differ from ours.
     /// </summary>
     /// <remarks>
     /// Ignores members that our own new trust store rejects: keeping the previous certificate would not save those links.
@@ -66,7 +72,7 @@ internal sealed class PeerTls
     public void TryChangesWith(Func<PeerTls, Task<LinkFailure[]>> probe) => Certificates.Postpone = (former, next) => former.KeepIfRefused(
         next, _options, () => Array.Find(probe(new(_options, _verifyHosts)).GetAwaiter().GetResult(), static it => !it.IsOwnRejection));
 
-    /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
+    /// <summary>Runs the TLS handshake: as the client if <paramref name="host"/> is given, or as the server if it is null.</summary>
     /// <exception cref="InvalidCredentialException">This side has refused the certificate of the other.</exception>
     /// <exception cref="AuthenticationException">The handshake failed otherwise; the message says why.</exception>
     public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(PendingSocket pending, Transport plain, string? host)

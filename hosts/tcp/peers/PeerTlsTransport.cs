@@ -8,14 +8,19 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class PeerTlsTransport(HandshakeStream below, SslStream stream, byte[] initiatorHash, byte[] responderHash)
     : TlsTransport(below.Socket, stream, Senders)
 {
-    /// <summary>In the thread pool, a large frame for a member would wait behind the replies to all clients with TLS.</summary>
+    /// <summary>
+    /// Dedicated threads for sending to peers. On the thread pool, a large peer frame would wait behind the replies to all TLS clients.
+    /// </summary>
     private static readonly WorkerThreads Senders = new("quorate links", Environment.ProcessorCount);
 
-    /// <summary>The identity of both ends, as with tls-server-end-point in RFC 5929. A relay that terminates TLS changes it.</summary>
+    /// <summary>
+    /// The hashes of both sides' certificates, similar to tls-server-end-point in RFC 5929. The handshake proofs cover this value, so they
+    /// fail if a man in the middle terminates TLS.
+    /// </summary>
     public byte[] ChannelBinding { get; } = [.. initiatorHash, .. responderHash];
 
     public static byte[] HashOf(X509Certificate certificate) => certificate.GetCertHash(HashAlgorithmName.SHA256);
 
-    /// <summary>Lifts the limits of a handshake. Call it once the other side is authenticated.</summary>
+    /// <summary>Lifts the resource limits that apply to an unauthenticated connection. Call it once the peer is authenticated.</summary>
     public void EndHandshake() => below.EndHandshake();
 }

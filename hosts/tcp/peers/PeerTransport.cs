@@ -14,8 +14,8 @@ internal sealed class PeerTransport(Socket socket, SocketPoller poller) : Polled
     private volatile bool _isPolled;
 
     /// <summary>
-    /// A poller round can be long, and a heartbeat must not wait many rounds behind entries or a snapshot. This many receives can drain at
-    /// least a megabyte, even with TLS.
+    /// Allows many receives per poller round, enough to drain at least a megabyte even with TLS. A round can be long, so a heartbeat queued
+    /// behind log entries or a snapshot must not take many rounds to be read.
     /// </summary>
     protected override int ReceivesPerRound => 64;
 
@@ -37,11 +37,12 @@ internal sealed class PeerTransport(Socket socket, SocketPoller poller) : Polled
 
     public override void Dispose()
     {
-        _ = _disposed.CancelAsync();   // the caller may be in a batch, so the waits end on another thread
+        // Cancel asynchronously: the caller may be running a kernel batch, so the cancelled waits must resume on another thread.
+        _ = _disposed.CancelAsync();
         base.Dispose();
     }
 
-    /// <summary>Throws, so that the log can say why a link has ended.</summary>
+    /// <summary>Throws the socket error instead of reporting end of stream, so that the log shows why the link ended.</summary>
     protected override int ResultOfFailure(int error)
     {
         Marshal.SetLastPInvokeError(error);

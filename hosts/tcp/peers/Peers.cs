@@ -6,7 +6,9 @@ internal sealed class Peers
     private readonly PeerSocket?[] _links = new PeerSocket?[byte.MaxValue + 1];
     private readonly List<PeerSocket> _unflushed = [];
 
-    /// <summary>Adds a new link. The previous one with this member has ended: its end was queued first.</summary>
+    /// <summary>
+    /// Adds a new link. Any previous link to the same peer has already been removed, because its disconnect was queued first.
+    /// </summary>
     public void Add(PeerSocket link)
     {
         Invariant.Holds(_links[link.Id.Value] is null);

@@ -12,7 +12,10 @@ internal sealed class SecretTls
     /// <summary>TLS 1.3 on Linux. Elsewhere the OS chooses, because macOS and Windows 10 cannot accept TLS 1.3.</summary>
     private static readonly SslProtocols Protocols = OperatingSystem.IsLinux() ? SslProtocols.Tls13 : SslProtocols.None;
 
-    /// <summary>.NET builds a chain for each certificate. It must not download anything for that.</summary>
+    /// <summary>
+    /// The chain policy. .NET builds a chain for every certificate that a peer presents, and this policy stops it from downloading issuers
+    /// or CRLs to do so.
+    /// </summary>
     private readonly X509ChainPolicy _policy = new()
     {
         TrustMode = X509ChainTrustMode.CustomRootTrust,
@@ -53,7 +56,7 @@ internal sealed class SecretTls
             await screen.Run(() => isInitiator
                 ? stream.AuthenticateAsClientAsync(InitiatorOptions(RecordCertificate))
                 : stream.AuthenticateAsServerAsync(ResponderOptions(RecordCertificate)));
-            if (otherHash is null)   // .NET can skip the callback, as for a resumed session
+            if (otherHash is null)   // .NET can skip the validation callback, for example for a resumed session
                 throw new AuthenticationException(NoCertificate);
             var ownHash = PeerTlsTransport.HashOf(_own.TargetCertificate);
             return isInitiator ? new(below, stream, ownHash, otherHash) : new(below, stream, otherHash, ownHash);
@@ -88,7 +91,8 @@ internal sealed class SecretTls
     }
 
     /// <summary>
-    /// Frees certificates eagerly: a man in the middle can complete this handshake, and the GC does not see their native memory.
+    /// Frees the chain's certificates immediately. The GC does not see their native memory, so a man in the middle, who can complete this
+    /// TLS handshake, could otherwise pile it up.
     /// </summary>
     private static void DisposeElements(X509Chain? chain)
     {
@@ -98,7 +102,8 @@ internal sealed class SecretTls
             element.Certificate.Dispose();
     }
 
-    // Neither side resumes or renegotiates a session, so each session has exactly the two certificates that the proofs cover.
+    // Session resumption and renegotiation are disabled on both sides, so that each session uses exactly the two certificates that the peer
+    // handshake's proofs cover.
     private SslClientAuthenticationOptions InitiatorOptions(RemoteCertificateValidationCallback onCertificate) => new()
     {
         TargetHost = "",

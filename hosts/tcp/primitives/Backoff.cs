@@ -5,7 +5,9 @@ internal sealed class Backoff(TimeSpan first, TimeSpan longest)
 {
     private TimeSpan? _next;
 
-    /// <summary>Returns the next delay: a random time between half and all of the current one.</summary>
+    /// <summary>
+    /// Returns a random delay between 50% and 100% of the current backoff, and then doubles the backoff, up to the maximum.
+    /// </summary>
     public TimeSpan Next()
     {
         var wait = _next ?? first;

@@ -8,7 +8,7 @@ internal static class SystemClock
 {
     private const long NanosecondsPerTick = 100;
 
-    /// <summary>Reads both clocks.</summary>
+    /// <summary>Reads the monotonic clock and the wall clock.</summary>
     public static ClockReading Now() => new(Instant(), new WallTime(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
 
     /// <summary>Reads the monotonic clock.</summary>

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Threads for work that must neither wait behind the thread pool nor fill it. They exist only while they are needed.</summary>
+/// <summary>
+/// A private thread pool, for work that must neither queue behind the .NET thread pool's work nor starve it. Threads start on demand, and
+/// exit when idle.
+/// </summary>
 /// <remarks>Await an instance to continue on one of its threads.</remarks>
 internal sealed class WorkerThreads(string name, int max) : INotifyCompletion
 {

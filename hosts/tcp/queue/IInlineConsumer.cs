@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The work of the consumer of a <see cref="Mailbox{T}"/>, which a producer may do while the consumer waits.</summary>
+/// <summary>
+/// Lets a producer process items on its own thread while the consumer of a <see cref="Mailbox{T}"/> is waiting, which saves waking the
+/// consumer.
+/// </summary>
 internal interface IInlineConsumer<T>
 {
     /// <summary>Processes items on the thread of their producer. Must not throw.</summary>

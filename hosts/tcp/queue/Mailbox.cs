@@ -1,6 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A bounded queue with many producers and one consumer, which takes all items at once and waits inside the queue.</summary>
+/// <summary>
+/// A bounded queue with many producers and one consumer. The consumer takes items in batches, and blocks while the queue is empty.
+/// </summary>
 /// <remarks>
 /// <para>
 /// The main cost is waking the consumer, not the queue. A batch takes one lock and one copy, and a producer signals only a consumer that
@@ -37,7 +39,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
     private bool _isProcessingInline;
     private bool _closed;
 
-    /// <summary>The sockets that the consumer serves; null if it serves none.</summary>
+    /// <summary>The poller for the sockets that the consumer thread reads from; null if it reads from none.</summary>
     public SocketPoller? Poller => poller;
 
     /// <summary>Whether the queue is closed and empty.</summary>
@@ -60,7 +62,10 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         }
     }
 
-    /// <summary>How many items of the last <see cref="Take"/> have not overtaken an older one. Consumer only.</summary>
+    /// <summary>
+    /// How many of the items returned by the last <see cref="Take"/> were dequeued in arrival order, rather than early because of their
+    /// priority. Consumer only.
+    /// </summary>
     public int TakenInOrder { get; private set; }
 
     /// <summary>Adds an item; waits while the queue is full. Returns false if the queue is closed.</summary>
@@ -85,8 +90,11 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         return true;
     }
 
-    /// <summary>Processes items on this thread, if the consumer waits and allows it. The caller must hold no lock.</summary>
-    /// <returns>False if nothing was done. Then add the items to the queue.</returns>
+    /// <summary>
+    /// Processes the given items on the calling thread, if the consumer is idle and allows inline processing. The caller must not hold a
+    /// lock.
+    /// </summary>
+    /// <returns>False if the items were not processed, in which case the caller must enqueue them.</returns>
     public bool TryProcessInline(ReadOnlySpan<T> items)
     {
         if (BeginInline() is not { } consumer)
@@ -166,7 +174,10 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         return true;
     }
 
-    /// <summary>Requests a signal for the next item. Returns false if there is an item already.</summary>
+    /// <summary>
+    /// Marks the consumer as waiting, so that the next producer signals it. Returns false if the consumer must not wait, because the queue
+    /// has items or is closed.
+    /// </summary>
     private bool BeginWait(IInlineConsumer<T>? inline)
     {
         lock (_gate)
@@ -187,7 +198,10 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         }
     }
 
-    /// <summary>Returns whether the consumer must be signalled: it may not wait, its wait has ended, or an item has arrived.</summary>
+    /// <summary>
+    /// Ends inline processing. Returns whether the consumer must be woken: because <paramref name="mayWait"/> is false, or because its wait
+    /// ended or an item was queued in the meantime.
+    /// </summary>
     private bool EndInline(bool mayWait)
     {
         lock (_gate)
@@ -206,7 +220,8 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         {
             poller.Wait((int)Math.Min(milliseconds, int.MaxValue));
             lock (_gate)
-                _isWaiting = false;   // or each input of this round would run as a batch of its own
+                // Clear this before receiving, or each input of this poller round would be processed inline as a separate batch.
+                _isWaiting = false;
             poller.Receive();
         }
         else if (milliseconds >= int.MaxValue)
@@ -254,7 +269,9 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         return item;
     }
 
-    /// <summary>Releases the few producers with priority, and some of the others.</summary>
+    /// <summary>
+    /// Wakes all blocked producers of priority items, and up to <paramref name="atMost"/> of the other blocked producers.
+    /// </summary>
     private void ReleaseProducers(int atMost)
     {
         while (_waitingWithPriority.TryDequeue(out var first))

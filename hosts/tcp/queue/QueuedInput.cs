@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A queued input for the kernel thread, which returns the rented buffer.</summary>
+/// <summary>An input queued for the kernel thread. That thread returns the input's buffer to the pool once it has been processed.</summary>
 /// <param name="Kind">The kind of input.</param>
 /// <param name="Client">The client connection, for the four kinds of input from clients.</param>
 /// <param name="Peer">The link, for the three kinds of input from members. Only the layers above the queue know its type.</param>

@@ -1,6 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The connections that the host has refused because of a limit, until the kernel has counted them. Thread-safe.</summary>
+/// <summary>
+/// Counts the connections that the host has rejected because of a limit, until the kernel collects the count. Thread-safe.
+/// </summary>
 /// <remarks>
 /// At most one input is queued for all of them, so that a flood of connections does not fill the queue of the kernel thread.
 /// </remarks>
@@ -14,6 +16,6 @@ internal sealed class RefusedConnections(Mailbox<QueuedInput> mailbox)
             mailbox.PutUrgent(QueuedInput.WakeUp with { Kind = InputKind.ClientsRefused });
     }
 
-    /// <summary>Returns the number of connections since the last call.</summary>
+    /// <summary>Returns the number of connections rejected since the last call.</summary>
     public ulong Take() => (ulong)Interlocked.Exchange(ref _count, 0);
 }

@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Parses the directives of DIGEST-MD5, such as <c>username="bob",qop=auth</c>.</summary>
 internal static partial class DigestDirectives
 {
-    /// <summary>Returns the directives by name; null if the text has another form, or a directive twice.</summary>
+    /// <summary>Returns the directives by name; null if the text is malformed or repeats a directive.</summary>
     public static Dictionary<string, string>? Parse(string text)
     {
         var found = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -20,7 +20,7 @@ internal static partial class DigestDirectives
         return text.AsSpan(end).TrimStart(", \t\r\n").IsEmpty ? found : null;
     }
 
-    // Clients choose the text. The atomic groups keep the time linear.
+    // The input comes from untrusted clients. The atomic groups prevent backtracking, so matching takes linear time.
     [GeneratedRegex("""
         \G(?>[,\x20\t\r\n]*) (?<name>[^=,]*) = (?>[\x20\t\r\n]*)
         ( " (?>(\\(?<quoted>.) | (?<quoted>[^"\\]+))*) " [\x20\t\r\n]* (?=,|\z)

@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The digest identities that the operator has listed (quorate.digestFile): a line USER:HASH for each, as in an ACL.</summary>
 internal static class DigestFile
 {
-    /// <summary>Reads the file, and again when it has changed.</summary>
+    /// <summary>Loads the digest file, and reloads it whenever it changes.</summary>
     /// <param name="path">The file.</param>
     /// <param name="algorithm">The hash of the digest scheme, such as SHA1.</param>
     /// <exception cref="StartRefusedException">The file cannot be used. The message reveals none of its contents.</exception>

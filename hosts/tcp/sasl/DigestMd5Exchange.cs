@@ -21,14 +21,14 @@ internal sealed class DigestMd5Exchange(
     IReadOnlyDictionary<string, string> passwords, string nonce, string realm = "zk-sasl-md5", string service = "zookeeper/zk-sasl-md5")
     : ISaslExchange
 {
-    /// <summary>RFC 2831 limits the client's token.</summary>
+    /// <summary>The size limit that RFC 2831 sets for the client's digest-response.</summary>
     private const int TokenBytesMax = 4096;
 
     private enum Stage
     {
-        /// <summary>The client sends an empty token.</summary>
+        /// <summary>Waiting for the client's initial token, which must be empty.</summary>
         Fresh,
-        /// <summary>The client has the challenge, and sends its digest-response.</summary>
+        /// <summary>The challenge has been sent. Waiting for the client's digest-response.</summary>
         Challenged,
         Over,
     }
@@ -76,7 +76,7 @@ internal sealed class DigestMd5Exchange(
             if (CryptographicOperations.FixedTimeEquals(Encoding.Latin1.GetBytes(expected), Encoding.Latin1.GetBytes(Sent("response"))))
                 proof = Hex($"{key}:{nonce}:00000001:{Sent("cnonce")}:auth:{Hex(":" + uri)}");
         }
-        // The client may ask to act as another user (authzid). As in ZooKeeper, it gets its own identity.
+        // As in ZooKeeper, a request to act as another user (authzid) is ignored: the client gets the identity that it authenticated as.
         return isKnown && proof is not null
             ? new(Encoding.Latin1.GetBytes("rspauth=" + proof), user)
             : SaslAnswer.Failed($"the user {AuditLine.Quote(user)} does not exist or the password is incorrect") with { Claimed = user };

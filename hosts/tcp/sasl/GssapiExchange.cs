@@ -4,7 +4,10 @@ namespace Quorate.Hosts.Tcp;
 [SuppressMessage("Design", "CA1001", Justification = "A client may leave in the middle of an exchange: the finalizer frees the context.")]
 internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
 {
-    /// <summary>The header of the last two tokens: the security layers, and the size of a protected message.</summary>
+    /// <summary>
+    /// The length of the header in the two tokens that negotiate the security layer: a one-byte mask of layers, and a three-byte maximum
+    /// message size.
+    /// </summary>
     private const int LayersLength = 4;
 
     /// <summary>No security layer.</summary>
@@ -12,11 +15,13 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
 
     private enum Stage
     {
-        /// <summary>The client sends its ticket.</summary>
+        /// <summary>Waiting for the client's Kerberos ticket.</summary>
         Ticket,
-        /// <summary>The client has the server's proof, and sends an empty token.</summary>
+        /// <summary>
+        /// The server has sent its mutual-authentication token. Waiting for the client to acknowledge it with an empty token.
+        /// </summary>
         Proof,
-        /// <summary>The client chooses a security layer.</summary>
+        /// <summary>Waiting for the client to choose a security layer.</summary>
         Layer,
         Over,
     }
@@ -63,7 +68,8 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
             return Over("its last token is not valid");
         if (choice.WrittenSpan[0] != NoLayer)
             return Over("it requested a security layer, which this server does not support");
-        // The client may ask to act as another user in the rest of the token. As in ZooKeeper, it gets its own identity.
+        // The rest of the token may ask to act as another user. As in ZooKeeper, that is ignored: the client gets the identity in its
+        // ticket.
         if (service.IdentityOf(_context.RemoteIdentity.Name) is not { } identity)
             return Over("its ticket is anonymous");
         End();

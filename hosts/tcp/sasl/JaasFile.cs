@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Options">The options of the module.</param>
 internal sealed record JaasModule(string Module, IReadOnlyDictionary<string, string> Options);
 
-/// <summary>Parses JAAS login configurations, the files in which ZooKeeper servers have the users and keys for SASL.</summary>
+/// <summary>Parses JAAS login configuration files, which hold a ZooKeeper server's SASL users and Kerberos settings.</summary>
 /// <remarks>
 /// A section is <c>Name { module flag option="value" ...; ... };</c> with comments as in Java. The flag, such as required, has no meaning
 /// for servers.
@@ -70,7 +70,8 @@ internal sealed partial class JaasFile(string text)
     {
         if (!_isQuoted && _token is "" or "{" or "}" or ";" or "=")
             throw Fault($"{what} is missing");
-        if (_isWanted && _isQuoted && Regex.IsMatch(_token, @"\$\{(?!\{).*\}"))   // Java keeps ${ without an end, and ${{
+        // Reject only what Java would expand as a variable. It treats ${{ and an unclosed ${ as literal text.
+        if (_isWanted && _isQuoted && Regex.IsMatch(_token, @"\$\{(?!\{).*\}"))
             throw Fault("variables such as ${user.home} are not supported; use a literal value");
         if (!_isQuoted && _token.StartsWith('\''))
             throw Fault("values must use double quotes");

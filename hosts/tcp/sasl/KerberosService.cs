@@ -42,7 +42,10 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         return identity;
     }
 
-    /// <summary>Makes the Kerberos library use the service's current keys. It has one keytab for the whole process.</summary>
+    /// <summary>
+    /// Reads the keytab, and registers this service's keys with the Kerberos library if they have changed. The registration applies to the
+    /// whole process.
+    /// </summary>
     /// <param name="isDryRun">Whether the file is only checked.</param>
     /// <exception cref="FormatException">The file cannot be used, or the library is missing.</exception>
     public void UseKeyTab(bool isDryRun = false)
@@ -74,7 +77,10 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         }
     }
 
-    /// <summary>Returns a key file with only the entries of the service. An entry is its length, the principal, and the key.</summary>
+    /// <summary>
+    /// Returns a copy of the given keytab that contains only this service's entries. Each entry consists of a length, a principal and a
+    /// key.
+    /// </summary>
     private byte[] KeysOfService(ReadOnlySpan<byte> file)
     {
         if (file is not [5, 2, .. var rest])
@@ -107,7 +113,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         return [5, 2, .. kept];
     }
 
-    /// <summary>Returns the path in the name of a key file, which may begin with a type such as FILE:.</summary>
+    /// <summary>Returns the file path from a keytab name, removing a type prefix such as "FILE:".</summary>
     private static string PathOf(string name) => name.Split(':', 2) is ["file" or "FILE" or "WRFILE", var path] ? path : name;
 
     /// <summary>Returns the default_realm of krb5.conf, or null. As in ZooKeeper, the DEFAULT rule applies only to that realm.</summary>
@@ -119,13 +125,15 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         if (GetDefaultRealm(context, out var text) == 0)
         {
             name = Marshal.PtrToStringUTF8(text);
-            Marshal.FreeCoTaskMem(text);   // which is free() on Linux
+            Marshal.FreeCoTaskMem(text);   // FreeCoTaskMem calls free() on Linux
         }
         Close(context);
         return name;
     }
 
-    /// <summary>Reads a principal: the number of its components, and then the realm and the components, each after its length.</summary>
+    /// <summary>
+    /// Parses the principal of a keytab entry: a component count, followed by the realm and the components as length-prefixed strings.
+    /// </summary>
     private static (string Realm, string Name) PrincipalOf(ReadOnlySpan<byte> entry)
     {
         var parts = new string[1 + BinaryPrimitives.ReadUInt16BigEndian(entry)];
@@ -139,7 +147,10 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         return (parts[0], string.Join('/', parts[1..]));
     }
 
-    /// <summary>Returns the path of a new file in memory. It stays open: an exchange may be reading it, and keys change rarely.</summary>
+    /// <summary>
+    /// Creates an in-memory file (memfd), and returns its path. The file is never closed, because a SASL exchange may still be reading it.
+    /// The leak is small, because keys rarely change.
+    /// </summary>
     private static string InMemory(ReadOnlySpan<byte> content)
     {
         using var file = new SafeFileHandle(CreateInMemory("kerberos", CloseOnExec), ownsHandle: false);

@@ -7,12 +7,12 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
 {
     private const string UserPrefix = "user_";
 
-    /// <summary>Reads the file, and again when it has changed.</summary>
+    /// <summary>Loads the JAAS file, and reloads it whenever it changes.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message has no passwords.</exception>
     public static Reloadable<SaslAccounts> Read(SaslOptions options) =>
         new([("java.security.auth.login.config", options.JaasFile)], isWatched: true, () => Parse(options));
 
-    /// <summary>Checks the file and its key file. The Kerberos keys of this process stay as they are.</summary>
+    /// <summary>Validates the JAAS file and its keytab, without changing the Kerberos keys that this process uses.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message has no passwords.</exception>
     public static SaslAccounts Check(SaslOptions options) => Parse(options, isDryRun: true);
 
@@ -26,9 +26,11 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
             KerberosService? kerberos = null;
             foreach (var (module, moduleOptions) in modules)
             {
-                AddPasswords(moduleOptions, passwords);   // from any module: Kafka's guides use a Kafka module for ZooKeeper
+                // Accept passwords from any login module, because Kafka's guides configure ZooKeeper with one of Kafka's own modules.
+                AddPasswords(moduleOptions, passwords);
                 var keyTab = module.StartsWith("com.ibm.", StringComparison.Ordinal) ? "useKeytab" : "keyTab";
-                if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))   // as in ZooKeeper, the first one wins
+                // As in ZooKeeper, only the first Krb5LoginModule is used.
+                if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))
                     kerberos ??= new(moduleOptions.GetValueOrDefault(keyTab), moduleOptions.GetValueOrDefault("principal"), options);
             }
             kerberos?.UseKeyTab(isDryRun);
@@ -47,7 +49,7 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
         {
             if (name.Length <= UserPrefix.Length || !name.StartsWith(UserPrefix, StringComparison.Ordinal))
                 continue;
-            if (password is "")   // as after a template with an unset variable
+            if (password is "")   // can result from a template with an unset variable
                 throw new FormatException($"{name} has an empty password, which would let any client log in. Set one");
             if (ConfigFiles.HasLostBytes(name + password))
                 throw new FormatException($"{name} or its password is not valid UTF-8. Save the file in that encoding");

@@ -1,9 +1,11 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A part of a connection that can wait in an <see cref="EvictionQueue{T}"/>.</summary>
+/// <summary>A per-connection object that holds memory, and that an <see cref="EvictionQueue{T}"/> can track for eviction.</summary>
 internal interface IEvictable
 {
-    /// <summary>The <see cref="Environment.TickCount64"/> of its last progress. Only the queue uses it.</summary>
+    /// <summary>
+    /// The <see cref="Environment.TickCount64"/> at which the connection last made progress. Only the eviction queue uses it.
+    /// </summary>
     long WaitsSince { get; set; }
 }
 
@@ -19,7 +21,10 @@ internal sealed class EvictionQueue<T>
     private readonly object _gate = new();
     private readonly LinkedList<T> _waiting = [];
 
-    /// <summary>Adds a connection as the newest, or moves it there. Only the thread that serves the connection may call this.</summary>
+    /// <summary>
+    /// Adds or moves the given connection to the back of the queue, so that it is evicted last. Only the thread that serves the connection
+    /// may call this.
+    /// </summary>
     public void Add(LinkedListNode<T> connection)
     {
         lock (_gate)
@@ -40,7 +45,10 @@ internal sealed class EvictionQueue<T>
             connection.List?.Remove(connection);
     }
 
-    /// <summary>Removes and returns the connection that has waited longest; null if none has waited for so long.</summary>
+    /// <summary>
+    /// Removes and returns the connection that has waited longest; null if the queue is empty, or if that connection has waited less than
+    /// <paramref name="atLeast"/>.
+    /// </summary>
     public T? TakeOldest(TimeSpan atLeast = default)
     {
         lock (_gate)

@@ -16,10 +16,14 @@ internal static partial class FileDescriptors
 
     private static (long Until, int? InUse) _counted;
 
-    /// <summary>Held while the descriptors are counted, so that many callers cause one count.</summary>
+    /// <summary>
+    /// Held while open descriptors are being counted, so that concurrent callers share one count instead of each repeating it.
+    /// </summary>
     public static Lock Counting { get; } = new();
 
-    /// <summary>Returns why a new connection must be closed: it uses a descriptor reserved for files. Null if it does not.</summary>
+    /// <summary>
+    /// Returns a rejection message if the accepted connection uses one of the descriptors reserved for files; otherwise null.
+    /// </summary>
     /// <param name="accepted">The connection.</param>
     /// <param name="reserved">The number of reserved descriptors; null for an eighth of all, within bounds.</param>
     /// <param name="isFromMember">
@@ -39,19 +43,25 @@ internal static partial class FileDescriptors
                 + $"and the last {reserve} are reserved for files (quorate.reservedDescriptors). Raise the limit (ulimit -n, LimitNOFILE)");
     }
 
-    /// <summary>Whether the next client would be refused. Counting the descriptors would take long with many connections.</summary>
+    /// <summary>
+    /// Whether the next client would be rejected for lack of file descriptors. It opens /dev/null to learn the next free descriptor number,
+    /// because counting the open ones is slow with many connections.
+    /// </summary>
     public static bool AreUsedUp(int? reserved)
     {
         using var next = Max is null ? null : File.OpenHandle("/dev/null");
         return Max is { } max && next?.DangerousGetHandle() >= max - Reserve(reserved, max);
     }
 
-    /// <summary>Returns the number of reserved descriptors: the setting, or else the default for a limit.</summary>
+    /// <summary>
+    /// Returns the number of descriptors reserved for files: the configured value, or by default an eighth of <paramref name="max"/>,
+    /// within fixed bounds.
+    /// </summary>
     public static int Reserve(int? reserved, long max) => reserved ?? (int)Math.Clamp(max / 8, ReserveMin, ReserveMax);
 
     /// <summary>
-    /// Raises the soft limit to the hard limit, as the runtime does for programs that are not compiled to native code. If the system
-    /// refuses, the limit stays.
+    /// Raises the soft limit on open files to the hard limit. The .NET runtime normally does this itself, but not under Native AOT. Failure
+    /// is ignored.
     /// </summary>
     public static void RaiseLimit()
     {
@@ -62,7 +72,7 @@ internal static partial class FileDescriptors
     /// <summary>The number of descriptors that this process can have; null if there is no limit.</summary>
     public static long? Max => TryRead(out var limit) && limit.Soft <= int.MaxValue ? (long)limit.Soft : null;
 
-    /// <summary>The size to which this process may write a file (<c>ulimit -f</c>); null if there is no limit.</summary>
+    /// <summary>The maximum size of a file that this process may write (<c>ulimit -f</c>); null if there is no limit.</summary>
     public static long? FileBytesMax =>
         !OperatingSystem.IsWindows() && Read(LimitOfSize, out var limit) == 0 && limit.Soft < long.MaxValue ? (long)limit.Soft : null;
 
@@ -88,7 +98,7 @@ internal static partial class FileDescriptors
     {
         if (OperatingSystem.IsWindows() || OpenList(OperatingSystem.IsMacOS() ? "/dev/fd" : "/proc/self/fd") is not (not 0 and var list))
             return null;
-        var count = -3;   // the entries . and .., and the descriptor of the list
+        var count = -3;   // excludes ".", ".." and the descriptor that opendir itself uses
         while (ReadList(list) != 0)
             count++;
         _ = CloseList(list);

@@ -10,28 +10,39 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Key">The port's configuration key, for use in messages.</param>
 public sealed record ListenAddress(string? Host, int Port, string Key)
 {
-    /// <summary>The <see cref="Key"/> of the port for members, which only a server line sets.</summary>
+    /// <summary>
+    /// The <see cref="Key"/> of the peer port. It is not a real configuration key, because only a <c>server.N</c> line sets that port.
+    /// </summary>
     internal const string PeerKey = "peer port";
 
     /// <summary>The configuration key of the host, for messages.</summary>
     internal string HostKey { get; init; } = $"{Key}Address";
 
-    /// <summary>The server line that sets the port, for messages; null if the key does.</summary>
+    /// <summary>The <c>server.N</c> line that sets the port, for messages; null if the port is set by its own configuration key.</summary>
     internal string? Line { get; init; }
 
     /// <summary>Whether the port comes from the ensemble's member list and not from the configuration.</summary>
     internal bool IsListed => Configured is not null;
 
-    /// <summary>The configured address, if this address from the member list overrides it.</summary>
+    /// <summary>If this address comes from the member list, the address in the configuration that it overrides; otherwise null.</summary>
     internal ListenAddress? Configured { get; init; }
 
-    /// <summary>Whether the member list has this configured address too, and would overrule a change of the configuration.</summary>
+    /// <summary>
+    /// Whether this configured address is also in the cluster's member list. The member list takes precedence, so editing only the
+    /// configuration would not change the address.
+    /// </summary>
     internal bool IsAlsoListed { get; init; }
 
-    /// <summary>The key that already assigns this member-list port to another listener of this server; null for none.</summary>
+    /// <summary>
+    /// If this port comes from the member list but another listener of this server already uses it, that listener's configuration key;
+    /// otherwise null.
+    /// </summary>
     internal string? UsedFor { get; init; }
 
-    /// <summary>The host that clientPortAddress names; null for none. The member list cannot open the port beyond it.</summary>
+    /// <summary>
+    /// The host set by clientPortAddress; null if unset. Whatever the member list says, the port binds only to that host's addresses or to
+    /// loopback.
+    /// </summary>
     internal string? Restriction { get; init; }
 
     /// <summary>Whether a port for clients at 127.0.0.1 also listens on ::1, because localhost can mean either.</summary>
@@ -63,7 +74,10 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     internal bool IsSameAs(ListenAddress? other) =>
         other is not null && Port == other.Port && string.Equals(Host, other.Host, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Rejects two addresses that need the same port. The bind error would wrongly blame another process.</summary>
+    /// <summary>
+    /// Throws if two of the given addresses need the same port. Without this check, the second bind would fail with an error that wrongly
+    /// blames another process.
+    /// </summary>
     internal static void RefuseShared(ListenAddress[] all)
     {
         foreach (var (index, second) in all.Index())
@@ -94,7 +108,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Returns host:port, with * for all addresses.</summary>
     public override string ToString() => new PeerAddress(Host ?? "*", Port).ToString();
 
-    /// <summary>Returns the addresses of the host on which the port may listen. May block on DNS.</summary>
+    /// <summary>Resolves the host, and returns those of its IP addresses that clientPortAddress allows. May block on DNS.</summary>
     internal IPAddress[] LookUp()
     {
         var addresses = Resolve();
@@ -112,7 +126,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <exception cref="StartRefusedException">The address cannot be bound. The message says what to change.</exception>
     internal Socket Bind(int backlog)
     {
-        // A name can also resolve to other machines, or to a stale address.
+        // Bind the first address that belongs to this machine. A host name can also resolve to other machines, or to a stale address.
         var addresses = Found ?? LookUp();
         for (var i = 0; ; i++)
             try
@@ -121,11 +135,14 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             }
             catch (StartRefusedException e) when (i + 1 < addresses.Length && MayResolveLater(e))
             {
-                // Try the next one.
+                // This address is not available on this machine, so try the next one.
             }
     }
 
-    /// <summary>Like <see cref="Bind(int)"/>, for every local address that the name resolves to, unless the first is loopback.</summary>
+    /// <summary>
+    /// Creates a listening socket for every local address that the host resolves to. If the first address bound is loopback, no others are
+    /// bound.
+    /// </summary>
     internal Socket[] BindEach(int backlog)
     {
         List<Socket> all = [Bind(backlog)];
@@ -143,7 +160,10 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         }
     }
 
-    /// <summary>As <see cref="Bind(int)"/>, and with <see cref="HasBothLoopbacks"/> also at ::1 if the machine has that.</summary>
+    /// <summary>
+    /// Creates the listening sockets for a client port: one on this address and, if <see cref="HasBothLoopbacks"/> is set and the machine
+    /// has IPv6 loopback, a second on ::1.
+    /// </summary>
     internal Socket[] BindForClients(int backlog)
     {
         var first = Bind(backlog);
@@ -155,7 +175,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         }
         catch (StartRefusedException)
         {
-            first.Dispose();   // clients of localhost would otherwise reach two servers
+            // Give up 127.0.0.1 too. If another server holds ::1, clients of "localhost" would be split between the two servers.
+            first.Dispose();
             throw;
         }
     }
@@ -163,7 +184,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Checks that this address could be bound once this process closes its own sockets on the same port.</summary>
     internal void TryInPlaceOf(ListenAddress[] bound)
     {
-        // Our own sockets may hold the port, so test only the host, unless another process is listening there.
+        // A trial bind to the real port could conflict with our own sockets, so use port 0, which tests only the host. Use the real port if
+        // we do not hold it, or if another process is listening there.
         var address = bound is [] || IsTakenByAnother(bound) ? this : this with { Port = 0 };
         address.Bind(backlog: 1).Dispose();
     }
@@ -239,7 +261,10 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     private string Name => Line is null ? Key : $"the {Key} of {Line}";
 
-    /// <summary>A wrong myid selects the line of another member, which must not be changed.</summary>
+    /// <summary>
+    /// Returns advice to check myid first. With a wrong myid the server tries to bind another member's address, and editing that member's
+    /// server line would be the wrong fix.
+    /// </summary>
     private string OtherId()
     {
         if (Line is null || IsListed)
@@ -256,7 +281,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             + "a running member keeps retrying.";
     }
 
-    /// <summary>Says where to set another port.</summary>
+    /// <summary>Returns the part of an error message that tells the operator where to change the port.</summary>
     private string AnotherPort()
     {
         if (IsListed)
@@ -268,7 +293,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         return $"{Name}, in every member's configuration";
     }
 
-    /// <summary>Says how to set another host.</summary>
+    /// <summary>Returns the part of an error message that tells the operator how to change the host.</summary>
     private string AnotherHost()
     {
         var isSetByKey = Line is null || (IsListed && Host == Restriction);
@@ -298,7 +323,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             return [literal];
         try
         {
-            // A resolver that blocks a name answers 0.0.0.0, which would open the port on all addresses. IPv4 comes first, as in Java.
+            // Ignore 0.0.0.0, which a DNS resolver returns for a blocked name: binding it would open the port on all addresses. Sort IPv4
+            // first, as Java does.
             IPAddress[] all = [.. LocalNames.LookUp(Host).Where(static it => !IsAny($"{it}")).OrderBy(it => it.AddressFamily)];
             if (all.Length == 0)
                 throw new SocketException((int)SocketError.NoData);

@@ -1,8 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Checks the names and addresses on which the server is to listen.</summary>
+/// <summary>Resolves and validates the host names and addresses that the server listens on.</summary>
 /// <remarks>
-/// For the machine's own name, .NET also returns every interface's address, but other machines would not connect to those.
+/// On Linux the machine's own host name is resolved with getaddrinfo directly. For that name, .NET also returns the address of every
+/// interface, which other machines would not get from DNS.
 /// </remarks>
 internal static unsafe partial class LocalNames
 {
@@ -16,24 +17,26 @@ internal static unsafe partial class LocalNames
         if (GetAddressInfo(name, service: 0, hints: 0, out var first) is not 0 and var error)
             throw new SocketException((int)(error is NoName or NoData ? SocketError.HostNotFound : SocketError.TryAgain));
         List<IPAddress> named = [];
-        for (var it = first; it is not null; it = it->Next)   // the address in a sockaddr_in, or with its scope in a sockaddr_in6
+        // Extract each IP address from its sockaddr_in (family 2, AF_INET), or with its scope id from its sockaddr_in6.
+        for (var it = first; it is not null; it = it->Next)
             named.Add(it->Family == 2 ? new(new ReadOnlySpan<byte>(it->Address + 4, 4))
                 : new(new ReadOnlySpan<byte>(it->Address + 8, 16), *(uint*)(it->Address + 24)));
         FreeAddressInfo(first);
         return [.. named.Distinct()];
     }
 
-    /// <summary>Returns whether an address is known not to be one of this machine. It sends nothing, and does not wait.</summary>
+    /// <summary>Returns whether the given address is known not to belong to this machine. Sends no packets, and does not block.</summary>
     /// <remarks>
-    /// Linux also binds broadcast and multicast addresses, and with ip_nonlocal_bind those of other machines. So this asks for a route
-    /// from the address to itself. The list of the interfaces would need netlink, which the systemd unit forbids.
+    /// A successful bind proves nothing: Linux also binds broadcast and multicast addresses and, with ip_nonlocal_bind, other machines'
+    /// addresses. So this asks for a route from the address to itself. Listing the interfaces would need netlink, which the systemd unit
+    /// forbids.
     /// </remarks>
     public static bool IsForeign(IPAddress address) =>
         !IPAddress.IsLoopback(address) && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
         && (address.IsIPv6Multicast || address.GetAddressBytes() is [>= 224 and < 240, _, _, _] || RouteToSelf(address) switch
         {
             SocketError.AddressNotAvailable or SocketError.NetworkUnreachable or SocketError.HostUnreachable => true,
-            // A broadcast address gives this error, but so does a policy that blocks UDP.
+            // AccessDenied means either a broadcast address or a policy that blocks UDP. Retry with broadcast enabled to tell them apart.
             SocketError.AccessDenied => RouteToSelf(address, mayBroadcast: true) is not SocketError.AccessDenied,
             _ => false,
         });

@@ -1,43 +1,45 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Limits for the memory of unsent replies, per client and for all clients together.</summary>
-/// <remarks>Each limit can be exceeded by one reply, since its size is not known before.</remarks>
-/// <param name="congestion">Above this many unsent bytes, further reads of the client wait.</param>
+/// <remarks>Each limit can be exceeded by one reply, because a reply's size is not known in advance.</remarks>
+/// <param name="congestion">Above this many unsent bytes, the client's further read requests are held back.</param>
 /// <param name="each">Above this many unsent bytes, the client is disconnected.</param>
-/// <param name="all">The first value of <see cref="Max"/>.</param>
+/// <param name="all">The initial limit for all clients together (<see cref="Max"/>).</param>
 internal sealed class OutputBudget(long congestion, long each, long all)
 {
     private long _unsentBytes, _overheadBytes;
 
     /// <summary>
-    /// Above this many <see cref="RetainedBytes"/>, the clients that have waited longest are evicted. Kernel thread only.
+    /// The limit on <see cref="RetainedBytes"/>. Above it, the clients that have gone longest without reading their replies are
+    /// disconnected. Kernel thread only.
     /// </summary>
     public long Max { get; set; } = all;
 
     /// <summary>
-    /// The total of unsent bytes at which large replies start to be shared. Below it, copying into a pooled buffer is cheaper.
+    /// The total of unsent bytes at which identical large replies start to be stored once for all clients. Below it, copying each reply
+    /// into a pooled buffer is cheaper.
     /// </summary>
     public long SharesFrom { get; init; } = long.MaxValue;
 
     public SharedChunks Shared { get; } = new();
 
-    /// <summary>The number of unsent bytes above which a client's reads wait.</summary>
+    /// <summary>The number of unsent bytes above which a client's read requests are held back.</summary>
     public long Congestion { get; } = congestion;
 
-    /// <summary>The outputs that wait for their clients to read.</summary>
+    /// <summary>The connections whose sends are blocked until the client reads, longest wait first.</summary>
     public EvictionQueue<SocketOutput> Waiting { get; } = new();
 
     public long UnsentBytes => Interlocked.Read(ref _unsentBytes);
 
-    /// <summary>The memory of the unsent bytes, with the unused parts of their buffers. Shared bytes count once.</summary>
+    /// <summary>The memory held by unsent replies, including unused buffer space. A chunk shared by several clients counts once.</summary>
     public long RetainedBytes => UnsentBytes + Interlocked.Read(ref _overheadBytes) - Shared.SavedBytes;
 
     /// <summary>Whether the unsent bytes of all clients exceed the limit.</summary>
     public bool IsExhausted => RetainedBytes > Max;
 
     /// <summary>
-    /// Adds <paramref name="bytes"/> for a client that has <paramref name="already"/> unsent bytes. Returns false if the client must be
-    /// disconnected.
+    /// Charges <paramref name="bytes"/> of new output to the budget. Returns false if the client's backlog (<paramref name="already"/>)
+    /// exceeds the per-client limit, in which case the client must be disconnected.
     /// </summary>
     public bool Take(long already, int bytes)
     {
@@ -47,24 +49,27 @@ internal sealed class OutputBudget(long congestion, long each, long all)
         return true;
     }
 
-    /// <summary>Removes bytes that were sent or dropped.</summary>
+    /// <summary>Releases the budget for bytes that have been sent or discarded.</summary>
     public void Give(int bytes) => Interlocked.Add(ref _unsentBytes, -bytes);
 
-    /// <summary>Adds memory that an output holds besides its unsent bytes, or removes it if the number is negative.</summary>
+    /// <summary>
+    /// Accounts for memory that a connection's output holds beyond its unsent bytes, such as unused buffer space. A negative value releases
+    /// it.
+    /// </summary>
     public void CountOverhead(int bytes)
     {
         if (bytes != 0)
             Interlocked.Add(ref _overheadBytes, bytes);
     }
 
-    /// <summary>Evicts the outputs whose sockets have taken nothing for some time.</summary>
+    /// <summary>Disconnects the clients whose sockets have accepted no data for <paramref name="stallTimeout"/>.</summary>
     public void EvictStalled(TimeSpan stallTimeout)
     {
         while (Waiting.TakeOldest(stallTimeout) is { } output)
             output.Evict();
     }
 
-    /// <summary>Evicts the outputs that have waited longest, until the others are within the limit.</summary>
+    /// <summary>Disconnects the clients whose sends have been blocked longest, until the total memory is within the limit.</summary>
     public void MakeRoom()
     {
         while (IsExhausted && Waiting.TakeOldest() is { } output)

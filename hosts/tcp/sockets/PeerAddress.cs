@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// The address of a member for other members. The kernel stores it as host:peerPort:electionPort, with brackets around a host that contains
-/// colons.
+/// The address at which a member accepts peer connections. The kernel stores it as host:peerPort:electionPort, with brackets around an IPv6
+/// host.
 /// </summary>
 /// <remarks>The election port is kept for ZooKeeper's tools. Quorate holds elections over the single link between two members.</remarks>
 internal sealed record PeerAddress(string Host, int Port)
@@ -10,10 +10,10 @@ internal sealed record PeerAddress(string Host, int Port)
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{(Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)}:{Port}");
 
-    /// <summary>Returns the address in the spelling in which members compare it.</summary>
+    /// <summary>Returns the address normalized for comparison: the host is lowercased, and has no trailing dot.</summary>
     public PeerAddress Canonical() => this with { Host = Host.TrimEnd('.').ToLowerInvariant() };
 
-    /// <summary>Parses the kernel's format.</summary>
+    /// <summary>Parses host:peerPort or host:peerPort:electionPort. The election port is ignored.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out PeerAddress? address)
     {
         address = null;

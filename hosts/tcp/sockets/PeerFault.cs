@@ -17,9 +17,9 @@ internal enum PeerFault : byte
     WrongMember = 5,
     /// <summary>The peer has the id of this member.</summary>
     DuplicateId = 6,
-    /// <summary>Only one of the two has a secret.</summary>
+    /// <summary>Only one of the two members has a peer secret configured.</summary>
     SecretMissing = 8,
-    /// <summary>The secrets differ, or a relay terminates TLS.</summary>
+    /// <summary>The peer secrets differ, or a proxy or attacker between the members terminates TLS.</summary>
     SecretMismatch = 9,
     /// <summary>The peer is on another machine and cannot be authenticated.</summary>
     NotAuthenticated = 10,
@@ -42,13 +42,13 @@ internal enum PeerFault : byte
 /// <param name="Fault">The fault of the handshake, if that is the reason.</param>
 internal sealed record LinkFailure(PeerAddress Address, string Why, string? Remedy, PeerFault Fault = default)
 {
-    /// <summary>The error of the lookup or of the attempt to connect; Success if the system has reported none.</summary>
+    /// <summary>The socket error from the DNS lookup or the connect; <c>Success</c> if the failure was not a socket error.</summary>
     public SocketError Error { get; init; }
 
-    /// <summary>Whether the connecting side has refused the certificate of the other.</summary>
+    /// <summary>Whether this server rejected the peer's certificate, rather than the other way around.</summary>
     public bool IsOwnRejection { get; init; }
 
-    /// <summary>Describes the exception that has ended an attempt.</summary>
+    /// <summary>Converts the exception from a failed connection attempt into a reason and a remedy.</summary>
     public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
         e is InvalidCredentialException ? new(address, e.Message, PeerFaults.RenewCertificate) { IsOwnRejection = true }
         : e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
@@ -63,10 +63,10 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
 /// </summary>
 internal sealed record ContactAttempt(int From, int To, PeerAddress Address, LinkFailure? Failure);
 
-/// <summary>A refused connection of a server that is not in the member list.</summary>
+/// <summary>A peer connection that was rejected because the connecting server is not in the member list.</summary>
 internal sealed record UnlistedCall(ServerId Id, string From, Instant At);
 
-/// <summary>Log messages for each <see cref="PeerFault"/>, correct on both sides.</summary>
+/// <summary>Log messages for each <see cref="PeerFault"/>, worded so that either side of the connection can log them.</summary>
 internal static class PeerFaults
 {
     /// <summary>What to do if the TLS handshake fails, or the peer gives no reason.</summary>
@@ -82,12 +82,13 @@ internal static class PeerFaults
         + "Members reload a changed file automatically. Restart any member whose configuration you change.";
 
     /// <summary>
-    /// Precedes any advice to change myid: members with swapped ids may be serving, and would not restart if myid differed from their data.
+    /// A warning to print before any advice to edit myid. Members whose ids are swapped may already be serving, and would refuse to restart
+    /// if myid no longer matched their data.
     /// </summary>
     public const string SwappedIds =
         "If members have each other's ids, do not edit myid: stop them and swap their data directories, including myid and any dataLogDir.";
 
-    /// <summary>Says what to do about a fault of the handshake with the server at the address of a member.</summary>
+    /// <summary>Returns advice for the operator after a handshake failed while dialing the given member.</summary>
     /// <param name="fault">The fault.</param>
     /// <param name="member">The member that was expected.</param>
     /// <param name="found">The id of the server that answered.</param>

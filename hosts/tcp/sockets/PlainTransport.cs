@@ -3,7 +3,9 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A plain TCP connection.</summary>
 internal class PlainTransport(Socket socket) : Transport
 {
-    /// <summary>The number of receives begun. A reader begins the next one only after bytes have arrived.</summary>
+    /// <summary>
+    /// The number of receives started. It shows inbound activity, because the next receive starts only after bytes have arrived.
+    /// </summary>
     public int Receives { get; protected set; }
 
     /// <summary>Whether bytes have arrived that no receive has taken yet.</summary>

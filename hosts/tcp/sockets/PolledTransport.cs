@@ -14,7 +14,9 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
     private Memory<byte> _buffer;
     private bool _isReceiving, _isWatched;
 
-    /// <summary>The number of receives in a round of the poller, as long as each fills its buffer.</summary>
+    /// <summary>
+    /// The maximum number of receives per poller round. The socket's turn ends earlier if a receive does not fill its buffer.
+    /// </summary>
     protected virtual int ReceivesPerRound => 1;
 
     public override ValueTask<int> Receive(Memory<byte> buffer)
@@ -32,7 +34,10 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
         }
     }
 
-    /// <summary>Completes the pending receive. If there is none, reading is paused, so the socket is removed from the poller.</summary>
+    /// <summary>
+    /// Called by the poller when the socket is readable, to complete the pending receive. If no receive is pending, the reader has paused,
+    /// so the socket is removed from the poller.
+    /// </summary>
     public void OnReadable()
     {
         for (var i = 0; i < ReceivesPerRound; i++)
@@ -58,12 +63,13 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
             wasReceiving = _isReceiving;
             _isReceiving = false;
             _descriptor = Closed;
-            _buffer = default;   // no budget counts it any more
+            _buffer = default;   // let the GC free the buffer, which no memory budget accounts for any more
         }
         if (wasReceiving)
         {
-            Socket.Close(timeout: 0);   // a reset, as .NET sends if it has a pending receive
-            _receive.RunContinuationsAsynchronously = true;   // the caller may be in a batch
+            Socket.Close(timeout: 0);   // send a TCP reset, as .NET does when a socket is closed during a receive
+            // The caller may be running a kernel batch, so the reader must resume on another thread.
+            _receive.RunContinuationsAsynchronously = true;
             _receive.SetResult(0);
         }
         base.Dispose();
@@ -76,8 +82,11 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
     void IValueTaskSource<int>.OnCompleted(Action<object?> next, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _receive.OnCompleted(next, state, token, flags);
 
-    /// <summary>Receives without waiting. An empty buffer only waits for bytes, so call this when the socket is readable.</summary>
-    /// <returns>The number of bytes, or the negated error of the system; null if nothing has arrived.</returns>
+    /// <summary>
+    /// Receives without blocking. Call it only when the socket is readable: with an empty buffer, which readers use to wait for data, it
+    /// returns 0 without checking the socket.
+    /// </summary>
+    /// <returns>The number of bytes received, or the negated errno; null if no data is available.</returns>
     protected int? TryReceive(Span<byte> buffer)
     {
         if (buffer.IsEmpty)
@@ -92,7 +101,7 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
         }
     }
 
-    /// <summary>Turns an outcome of <see cref="TryReceive"/> into the result of a receive.</summary>
+    /// <summary>Returns the byte count from a <see cref="TryReceive"/> result, or passes its errno to <c>ResultOfFailure</c>.</summary>
     protected int ResultOf(int outcome) => outcome >= 0 ? outcome : ResultOfFailure(-outcome);
 
     /// <summary>
@@ -100,7 +109,10 @@ internal partial class PolledTransport(Socket socket, SocketPoller poller) : Pla
     /// </summary>
     protected virtual int ResultOfFailure(int error) => 0;
 
-    /// <summary>Completes the pending receive if it can. Returns whether its buffer is full, so that more bytes may wait.</summary>
+    /// <summary>
+    /// Completes the pending receive if data has arrived. Returns whether the buffer was filled, in which case the socket may have more
+    /// data.
+    /// </summary>
     private bool CompleteReceive()
     {
         int outcome;

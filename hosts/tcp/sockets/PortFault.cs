@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Why callers do not reach an open port, or would not after a restart.</summary>
+/// <summary>Why a listening port is unreachable for clients or peers, or would be after a restart.</summary>
 /// <param name="Kind">The reason.</param>
 /// <param name="Port">The port as it was requested.</param>
 /// <param name="Address">The address that the socket is bound to.</param>
@@ -8,10 +8,10 @@ internal sealed record PortFault(PortFaultKind Kind, ListenAddress? Port, IPAddr
 
 internal enum PortFaultKind
 {
-    /// <summary>The machine no longer has the address.</summary>
+    /// <summary>The machine no longer has the IP address that the port is bound to.</summary>
     AddressLost,
-    /// <summary>The name no longer resolves to the address, or resolves to loopback first.</summary>
+    /// <summary>The host name no longer resolves to the bound IP address, or now resolves to loopback first.</summary>
     NameMoved,
-    /// <summary>The name resolved to a loopback address, and the port is bound there.</summary>
+    /// <summary>The host name resolved to a loopback address, so the port is bound where other machines cannot reach it.</summary>
     NameIsLoopback,
 }

@@ -18,7 +18,10 @@ internal static class ReceiveBuffers
 
     private static readonly Stack<byte[]> Small = new(), Usual = new();
 
-    /// <summary>The large buffers of clients. After a flood, the shared pool would keep 64 MiB of them for each core.</summary>
+    /// <summary>
+    /// A small separate pool for clients' large buffers. After a flood of large requests, <c>ArrayPool.Shared</c> would retain 64 MiB of
+    /// them per core.
+    /// </summary>
     private static readonly ArrayPool<byte> LargeOfClients = ArrayPool<byte>.Create(maxArrayLength: 1 << 20, maxArraysPerBucket: 3);
 
     /// <summary>Returns a buffer of at least this size. Its content is undefined.</summary>
@@ -35,7 +38,10 @@ internal static class ReceiveBuffers
         return GC.AllocateUninitializedArray<byte>(size);
     }
 
-    /// <summary>Replaces a full buffer. It grows with the bytes received, since a peer can announce any length at no cost.</summary>
+    /// <summary>
+    /// Replaces a full buffer with one twice as large. Buffers grow only as bytes arrive, not to the announced frame length, because
+    /// announcing a huge frame costs an attacker nothing.
+    /// </summary>
     public static byte[] Double(byte[] full, bool ofClient = false)
     {
         var larger = Rent(full.Length * 2, ofClient);

@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>
 /// Deduplicates the chunks of large unsent replies, so that identical content is stored once for all clients. Thread-safe.
 /// </summary>
-/// <remarks>Pieces are found by their content, so that the kernel's cache need not outlive a batch.</remarks>
+/// <remarks>Chunks are looked up by content, so the kernel's reply cache does not have to outlive a batch.</remarks>
 internal sealed class SharedChunks
 {
     private readonly object _gate = new();

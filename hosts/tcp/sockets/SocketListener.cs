@@ -18,13 +18,19 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
     public static IPEndPoint Unmapped(EndPoint? end) =>
         end is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped ? new(mapped.Address.MapToIPv4(), mapped.Port) : (IPEndPoint)end!;
 
-    /// <summary>Returns an address's key for fair sharing. The hash is randomized, so an attacker cannot force a collision.</summary>
+    /// <summary>
+    /// Returns the key by which connections are grouped per IP address for fair sharing of slots. The hash is randomized, so an attacker
+    /// cannot force a collision.
+    /// </summary>
     public static ulong KeyOf(IPAddress address) => (uint)HashCode.Combine(address);
 
-    /// <summary>Passes on each new connection until the listener is disposed.</summary>
+    /// <summary>Accepts connections and passes each to <paramref name="admit"/>, until the listener is disposed.</summary>
     protected Task Accept(Action<Socket> admit) => Task.WhenAll(sockets.Select(socket => Accept(socket, admit)));
 
-    /// <summary>Waits until the next connection may be accepted, after one that has taken the given time.</summary>
+    /// <summary>
+    /// Lets a subclass throttle accepts: the next one waits for the returned task. <paramref name="time"/> is how long the previous
+    /// connection took to accept and admit.
+    /// </summary>
     protected virtual Task Pace(TimeSpan time, bool wasBacklogEmpty) => Task.CompletedTask;
 
     protected void SetBacklog(int length)
@@ -47,8 +53,9 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
                 var begun = SystemClock.Instant();
                 var accepting = socket.AcceptAsync();
                 var wasReady = accepting.IsCompleted;
-                // A new connection runs batches inline. Yield, so that a run of accepts does not occupy the socket polling thread, and the
-                // first does not run under the caller's lock. Yields are slow on a busy pool, so a pool thread accepts several per turn.
+                // Admitting a connection can run kernel batches on this thread. So yield if the accept completed synchronously: a burst of
+                // accepts must not occupy the socket polling thread, and the first accept must not run under the caller's lock. Yielding is
+                // slow when the thread pool is busy, so a pool thread yields only once every AcceptsPerTurn accepts.
                 if (wasReady && (ready++ % AcceptsPerTurn == 0 || !Thread.CurrentThread.IsThreadPoolThread))
                     await Task.Yield();
                 var accepted = await accepting;

@@ -15,15 +15,21 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     private const int FullBytes = 64 << 10;
     private const int SegmentsKept = 32;
 
-    /// <summary>The size at which a separate send becomes cheaper than copying the bytes.</summary>
+    /// <summary>
+    /// Frames of at least this size are sent directly, because an extra system call then costs less than copying them into the buffer.
+    /// </summary>
     private const int DirectBytes = 32 << 10;
 
     /// <summary>
-    /// The lower threshold for a batch's first frames. Usually no others follow, so the direct send replaces the flush's send.
+    /// A lower threshold for sending directly, used for a connection's first frames in a batch. Usually no more frames follow, so the flush
+    /// has nothing left to send, and the direct send costs no extra system call.
     /// </summary>
     private const int FirstDirectBytes = 4 << 10;
 
-    /// <summary>The length and the header of a reply. They differ between the clients that read the same znode.</summary>
+    /// <summary>
+    /// The size of a reply's length prefix and header. These bytes are never shared, because they differ even between clients that read the
+    /// same znode.
+    /// </summary>
     private const int HeaderBytes = 20;
 
     private readonly object _gate = new();
@@ -32,7 +38,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     private int _filled;
     private bool _sending;
     private Segment _taken = Segment.Empty;
-    private byte[]? _sharedInFlight;   // used only by the sending thread
+    // The shared chunk being sent, which must not be returned to the array pool. Used only by the sending thread.
+    private byte[]? _sharedInFlight;
     private LinkedListNode<SocketOutput>? _node;
     private bool _ending;
     private bool _over;
@@ -42,7 +49,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     /// <summary>Called each time the output is no longer <see cref="Congested"/>.</summary>
     public required Action Drained { get; init; }
 
-    /// <summary>Called when the socket has taken bytes for which it had no space before.</summary>
+    /// <summary>Called whenever a send that had to wait for socket buffer space makes progress.</summary>
     public Action? Progressed { get; init; }
 
     /// <summary>Called once, when the output has ended.</summary>
@@ -83,7 +90,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         return sent == frames.Length || Append([], frames[sent..]);
     }
 
-    /// <summary>Appends a header and its body without anything in between. Returns false if the peer is too slow to be kept.</summary>
+    /// <summary>
+    /// Appends a header and its body atomically. Returns false if the peer reads so slowly that the connection must be closed.
+    /// </summary>
     public bool Append(ReadOnlySpan<byte> head, ReadOnlySpan<byte> body)
     {
         var length = head.Length + body.Length;
@@ -151,9 +160,10 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         return true;
     }
 
-    /// <summary>Drops all unsent data, because the peer does not read them. Nothing can be appended any more.</summary>
+    /// <summary>Drops all unsent data, because the peer is not reading it. Later appends are ignored.</summary>
     /// <remarks>
-    /// The bytes return to the budget immediately. Otherwise the budget would evict more outputs until the pending send fails.
+    /// The bytes are returned to the budget immediately, not when the pending send fails. Otherwise the budget would still look exhausted,
+    /// and would evict more connections than necessary.
     /// </remarks>
     public void Evict()
     {
@@ -169,7 +179,10 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         Evicted?.Invoke(dropped);
     }
 
-    /// <summary>Appends the rest of a large reply. Its chunks end at the same places for all clients, however much was sent.</summary>
+    /// <summary>
+    /// Queues the unsent part of a large reply as chunks that are shared with other clients. The chunks end at fixed offsets in the reply,
+    /// however much was already sent, so that identical replies produce identical chunks.
+    /// </summary>
     /// <remarks>The remainder of a partly sent chunk is shared too, since most stalled sockets stop at the same offset.</remarks>
     private bool AppendShared(ReadOnlySpan<byte> frames, int sent)
     {
@@ -195,7 +208,10 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         }
     }
 
-    /// <summary>Sends bytes without a copy, if all earlier ones can be sent before. Returns how many the socket has taken.</summary>
+    /// <summary>
+    /// Sends the given bytes without copying them, provided that all previously queued data can be sent first. Returns the number of bytes
+    /// that the socket accepted.
+    /// </summary>
     private int SendDirectly(ReadOnlySpan<byte> bytes)
     {
         Flush();
@@ -230,7 +246,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         }
         catch (Exception)
         {
-            Break(buffer);   // after a corrupt record, the TLS library throws types of its own
+            Break(buffer);   // Catch every exception, because the TLS library throws its own exception types after a corrupt record.
         }
     }
 
@@ -260,7 +276,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         return more;
     }
 
-    /// <summary>Ends the output after a failed send. The receiving side detects the failure as well.</summary>
+    /// <summary>Ends the output after a failed send. The connection's receive loop notices the failure on its own.</summary>
     private void Break(byte[] buffer)
     {
         Recycle(buffer);
@@ -280,7 +296,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         Ended();
     }
 
-    /// <summary>Gives the bytes of the buffer that was taken last back to the budget, once. Returns their number.</summary>
+    /// <summary>Releases the budget held by the segment being sent, and returns its length. A repeated call releases nothing.</summary>
     private int ReleaseTaken()
     {
         var bytes = _taken.Length;
@@ -293,7 +309,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     private void Settle(int bytes)
     {
         var left = Interlocked.Add(ref _unsentBytes, -bytes);
-        // Use the result of this subtraction: a separate read could miss a concurrent append, and the client would wait forever.
+        // Detect the end of congestion from the result of the atomic subtraction. A separate read could race with an append and miss the
+        // transition, so Drained would not be called and the client would wait forever.
         if (left <= budget.Congestion && left + bytes > budget.Congestion)
             Drained();
     }
@@ -325,7 +342,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
             budget.Shared.Release(shared);
     }
 
-    /// <summary>Returns the buffer of a send that has ended to its pool.</summary>
+    /// <summary>Returns the given buffer to the array pool after its send, unless it is a shared chunk.</summary>
     private void Recycle(byte[] buffer)
     {
         if (buffer != _sharedInFlight)
@@ -373,13 +390,14 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         _filling = larger;
     }
 
-    /// <summary>The first bytes of a pooled buffer, or a shared chunk.</summary>
+    /// <summary>A piece of queued output: either the filled part of a pooled buffer, or a chunk shared with other clients.</summary>
     private readonly record struct Segment(byte[] Buffer, int Length, SharedChunks.Chunk? Shared = null)
     {
         public static readonly Segment Empty = new([], 0);
 
         /// <summary>
-        /// The unused part of the buffer. It is zero for the smallest buffer, which the fixed per-connection cost already covers.
+        /// The unused buffer space to charge to the output budget. It is zero for the smallest buffer, which the fixed per-connection
+        /// memory cost already covers.
         /// </summary>
         public int UnusedBytes => Buffer.Length > FirstBytes ? Buffer.Length - Length : 0;
     }

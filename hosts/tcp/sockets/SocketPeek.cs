@@ -18,7 +18,10 @@ internal static class SocketPeek
         }
     }
 
-    /// <summary>Returns whether the other side will send no more. Only Linux reveals a FIN that follows unread bytes.</summary>
+    /// <summary>
+    /// Returns whether the other side has closed or reset the connection. Only on Linux can this detect a FIN that is queued behind unread
+    /// data.
+    /// </summary>
     public static bool HasEnded(Socket socket)
     {
         try
@@ -31,7 +34,7 @@ internal static class SocketPeek
         }
         catch (SocketException)
         {
-            return false;   // a sandbox may lack the option
+            return false;   // a sandbox may not support TCP_INFO
         }
         catch (ObjectDisposedException)
         {

@@ -1,9 +1,11 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>An epoll instance of Linux, in which the kernel thread waits for clients, members and other threads.</summary>
+/// <summary>
+/// A Linux epoll instance, in which the kernel thread waits for data from clients and peers, and for wake-ups from other threads.
+/// </summary>
 /// <remarks>
-/// One thread then receives a request, runs its batch and sends the reply. Sockets are level-triggered, and a client gets one receive in
-/// a round. So no receive is in vain, and no client can keep the thread.
+/// This lets a single thread receive a request, run its batch and send the reply. Sockets are level-triggered, and each client gets one
+/// receive per round. So no system call is wasted on an empty socket, and no client can monopolize the thread.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A thread may wake the poller after its end: a finalizer frees the eventfd.")]
 internal sealed partial class SocketPoller
@@ -18,19 +20,24 @@ internal sealed partial class SocketPoller
     private int[] _events = [];
     private int _watched, _ready;
 
-    /// <summary>Creates the instance. Each write to an edge-triggered eventfd ends a wait, so the poller never reads it.</summary>
+    /// <summary>
+    /// Registers the wake-up eventfd as edge-triggered. Every write to it then ends a wait, so it never has to be read and reset.
+    /// </summary>
     public SocketPoller() => Checked(Epoll.Add(_epoll, (int)_wakeUp.DangerousGetHandle(), token: NoSocket, isEdgeTriggered: true));
 
-    /// <summary>Waits for bytes or for <see cref="Wake"/>. May end early. Kernel thread only.</summary>
+    /// <summary>
+    /// Waits until a socket is readable, <see cref="Wake"/> is called, or the timeout elapses. May return early. Kernel thread only.
+    /// </summary>
     public void Wait(int milliseconds)
     {
-        // Fetch the events of all sockets in one call: a ping left in its socket would not be queued, and its session might expire.
+        // Make the array large enough for an event from every socket. Otherwise a client's ping could be left unread in its socket, and its
+        // session might expire.
         if (_events.Length <= _watched * Epoll.EventLength)
             _events = new int[2 * (_watched + 1) * Epoll.EventLength];
         _ready = Epoll.Wait(_epoll, _events, milliseconds);
     }
 
-    /// <summary>Completes the receives of the sockets that the last wait has found. Kernel thread only.</summary>
+    /// <summary>Completes the pending receives of the sockets that the last wait reported as readable. Kernel thread only.</summary>
     public void Receive()
     {
         for (var i = 0; i < _ready; i++)
@@ -41,7 +48,7 @@ internal sealed partial class SocketPoller
         }
     }
 
-    /// <summary>Ends the current wait, or else the next one.</summary>
+    /// <summary>Wakes the polling thread. If it is not waiting, its next wait returns immediately.</summary>
     public void Wake() => _ = EventFdWrite(_wakeUp, 1);
 
     /// <summary>Begins to watch a socket. Returns false after <see cref="Finish"/>.</summary>
@@ -72,7 +79,9 @@ internal sealed partial class SocketPoller
         }
     }
 
-    /// <summary>Serves the remaining sockets until they end, since a receive loop must see the end of its connection.</summary>
+    /// <summary>
+    /// Shuts the poller down. It first keeps polling until no socket is registered, so that every receive loop sees its connection close.
+    /// </summary>
     public void Finish()
     {
         while (!CloseIfUnused())

@@ -9,7 +9,10 @@ internal static class SocketWaiter
 {
     private const int EventsMax = 64;
 
-    /// <summary>The waits by their tokens. A descriptor would not do: it may belong to another socket when its event is handled.</summary>
+    /// <summary>
+    /// The pending waits, keyed by a unique token. The file descriptor cannot be the key, because it may have been reused for another
+    /// socket by the time its event is handled.
+    /// </summary>
     private static readonly ConcurrentDictionary<int, TaskCompletionSource> Waits = new();
 
     private static object? _starting;
@@ -38,7 +41,7 @@ internal static class SocketWaiter
         }
     }
 
-    /// <summary>Connects a socket, like its own <c>ConnectAsync</c>.</summary>
+    /// <summary>Connects the given socket like <c>Socket.ConnectAsync</c>, but without registering it with .NET's epoll.</summary>
     public static async ValueTask Connect(Socket socket, IPEndPoint endpoint, CancellationToken cancel)
     {
         var error = BeginConnect(socket, endpoint);
@@ -74,7 +77,7 @@ internal static class SocketWaiter
         }
         catch (ObjectDisposedException)
         {
-            // Linux has removed the socket when it was closed.
+            // Closing the socket has already removed it from the epoll set.
         }
     }
 
@@ -93,7 +96,7 @@ internal static class SocketWaiter
         var events = new int[EventsMax * Epoll.EventLength];
         while (true)
         {
-            var count = Epoll.Wait(epoll, events, Timeout.Infinite);   // negative after a signal
+            var count = Epoll.Wait(epoll, events, Timeout.Infinite);   // negative if interrupted by a signal (EINTR)
             for (var i = 0; i < count; i++)
                 if (Waits.TryGetValue(Epoll.TokenOf(events, i), out var ready))
                     ready.TrySetResult();

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The buffers that Linux keeps for a TCP socket. They lie outside of the process, but count for its container.</summary>
+/// <summary>
+/// Measures and limits the buffers that Linux keeps for a TCP socket. They are not process memory, but count toward the container's memory
+/// limit.
+/// </summary>
 /// <remarks>Errors are ignored: the socket may be closed already, and a sandbox may not know an option.</remarks>
 internal sealed partial class SystemBuffers(Socket socket)
 {
@@ -9,28 +12,31 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// </summary>
     private const int UnsentBytesMax = 32 << 10;
 
-    /// <summary>The memory of a receive buffer at first. It holds the largest TLS record.</summary>
+    /// <summary>The initial size of a socket's receive buffer, chosen to hold the largest TLS record.</summary>
     public const int SmallReceiveBytes = 16 << 10;
 
-    /// <summary>The memory of a receive buffer that has grown.</summary>
+    /// <summary>The size of a socket's receive buffer after it has been enlarged.</summary>
     public const int LargeReceiveBytes = 256 << 10;
 
     /// <summary>The maximum size of a receive buffer that has shrunk again. It is enough for jumbo frames.</summary>
     private const int ShrunkReceiveBytesMax = 64 << 10;
 
-    /// <summary>The segments that a shrunk buffer holds. The system offers only a part of a buffer as the window.</summary>
+    /// <summary>
+    /// How many TCP segments a shrunk receive buffer must hold. It needs several, because Linux advertises only part of the buffer as the
+    /// receive window.
+    /// </summary>
     private const int ShrunkSegments = 4;
 
     private const int SocketLevel = 1, ReceiveBuffer = 8, Linger = 13, MemoryInfo = 55, BufferLock = 72, OnlySendBuffer = 1;
     private const int TcpLevel = 6, SegmentSize = 2, WindowClamp = 10, UserTimeout = 18, NotSentLowWater = 25;
 
-    /// <summary>The places of SK_MEMINFO_RMEM_ALLOC and SK_MEMINFO_WMEM_QUEUED in the answer to <see cref="MemoryInfo"/>.</summary>
+    /// <summary>The indexes of SK_MEMINFO_RMEM_ALLOC and SK_MEMINFO_WMEM_QUEUED in the array that SO_MEMINFO returns.</summary>
     private const int ReceivedAt = 0, QueuedAt = 5;
 
-    /// <summary>The memory of the bytes that the peer has not acknowledged, as last measured.</summary>
+    /// <summary>The send buffer's memory use at the last measurement: data that the peer has not acknowledged yet.</summary>
     public int SendBytes { get; private set; }
 
-    /// <summary>The memory of the bytes that this process has not received, as last measured.</summary>
+    /// <summary>The receive buffer's memory use at the last measurement: data that this process has not read yet.</summary>
     public int ReceiveBytes { get; private set; }
 
     /// <summary>When a measurement last found the send buffer empty or smaller than before.</summary>
@@ -39,22 +45,31 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>The bytes that were sent or received since the last measurement.</summary>
     public long UnmeasuredBytes { get; set; }
 
-    /// <summary>Whether the socket is among those that are measured.</summary>
+    /// <summary>Whether <c>SocketMemory</c> currently includes this socket in its measurements.</summary>
     public bool IsWatched { get; set; }
 
     /// <summary>
-    /// Keeps a slow client's replies in the process, where identical ones are shared, rather than in the OS. Accepted sockets inherit this.
+    /// Limits the unsent data that the OS buffers for each socket accepted from the given listener. A slow client's replies then stay in
+    /// this process, which stores identical replies only once.
     /// </summary>
     public static void LimitUnsent(Socket listener) => Set(listener, TcpLevel, NotSentLowWater, [UnsentBytesMax]);
 
-    /// <summary>Gives the sockets of a listener a small receive buffer, since they take bytes even before they are accepted.</summary>
+    /// <summary>
+    /// Gives the listener's connections a small receive buffer. It must be set on the listener, because a connection buffers incoming data
+    /// even before it is accepted.
+    /// </summary>
     public static void LimitUnread(Socket listener)
     {
         KeepReceiveBufferSmall(listener);
-        Set(listener, SocketLevel, BufferLock, [OnlySendBuffer]);   // otherwise the handshake would allow no window above 64 KiB
+        // Unlock the receive buffer size again (SO_BUF_LOCK). Otherwise the TCP handshake would negotiate a window scale that allows no
+        // window above 64 KiB.
+        Set(listener, SocketLevel, BufferLock, [OnlySendBuffer]);
     }
 
-    /// <summary>Keeps the system from growing the receive buffer of a socket. Linux doubles the size that it is given.</summary>
+    /// <summary>
+    /// Fixes the given socket's receive buffer at the small size, which disables autotuning. The value is halved because Linux doubles
+    /// SO_RCVBUF.
+    /// </summary>
     public static void KeepReceiveBufferSmall(Socket socket) => Set(socket, SocketLevel, ReceiveBuffer, [SmallReceiveBytes / 2]);
 
     /// <summary>Enlarges the receive buffer and the TCP window.</summary>
@@ -64,11 +79,14 @@ internal sealed partial class SystemBuffers(Socket socket)
         Set(socket, TcpLevel, WindowClamp, [LargeReceiveBytes]);
     }
 
-    /// <summary>Returns whether the segments are too large for a shrunk buffer, as over loopback.</summary>
+    /// <summary>Returns whether the connection's TCP segments are too large for a shrunk receive buffer, as they are on loopback.</summary>
     public bool HasLargeSegments() => ShrunkReceiveBytes() > ShrunkReceiveBytesMax;
 
     /// <summary>Makes the receive buffer small again. Returns false if it holds unread bytes, whose memory would stay in use.</summary>
-    /// <remarks>TCP cannot take back a window. If the peer still fills the old one, the system drops packets, which are resent.</remarks>
+    /// <remarks>
+    /// TCP cannot retract a window that it has advertised. If the peer fills the old, larger window, the OS drops the excess packets, and
+    /// the peer retransmits them.
+    /// </remarks>
     public bool TryShrinkReceiveBuffer()
     {
         if (ReadMemory().Received > 0)
@@ -77,7 +95,10 @@ internal sealed partial class SystemBuffers(Socket socket)
         return true;
     }
 
-    /// <summary>Limits how long the system keeps bytes that the peer does not take. They would outlast the socket by minutes.</summary>
+    /// <summary>
+    /// Limits how long the OS keeps outgoing data that the peer does not accept (TCP_USER_TIMEOUT). By default, that data stays in memory
+    /// for minutes after the socket is closed.
+    /// </summary>
     public void DropUnsentAfter(TimeSpan timeout) => Set(socket, TcpLevel, UserTimeout, [(int)timeout.TotalMilliseconds]);
 
     /// <summary>Makes closing the socket send a reset, which frees its buffers immediately.</summary>
@@ -95,8 +116,8 @@ internal sealed partial class SystemBuffers(Socket socket)
     }
 
     /// <summary>
-    /// Returns the smallest buffer that does not stall the peer. Once a peer has seen a large window, it waits for a timer before each send
-    /// into a window that is smaller than a segment.
+    /// Returns the smallest receive buffer size that does not stall the sender. The window must fit a whole TCP segment: a sender that has
+    /// once seen a large window waits for a timer before each send into a window smaller than a segment.
     /// </summary>
     private int ShrunkReceiveBytes()
     {
@@ -135,7 +156,7 @@ internal sealed partial class SystemBuffers(Socket socket)
         }
         catch (ObjectDisposedException)
         {
-            // Another thread has just closed it.
+            // Another thread has just closed the socket.
         }
     }
 

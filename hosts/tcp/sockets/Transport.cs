@@ -20,10 +20,12 @@ internal abstract class Transport : IDisposable
             bytes = bytes[await Send(bytes)..];
     }
 
-    /// <summary>Returns the memory that the transport itself holds during a <see cref="Send"/> of so many bytes.</summary>
+    /// <summary>Returns the extra memory that the transport holds during a <see cref="Send"/> of the given number of bytes.</summary>
     public virtual int MemoryToSend(int bytes) => 0;
 
-    /// <summary>Closes both directions in order. A pending receive returns 0. Never throws, even if the peer has closed already.</summary>
+    /// <summary>
+    /// Gracefully shuts down both directions. A pending receive returns 0. Never throws, even if the peer has already closed.
+    /// </summary>
     public abstract ValueTask Shutdown();
 
     /// <summary>Closes the connection immediately. Pending operations fail.</summary>

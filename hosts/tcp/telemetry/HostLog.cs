@@ -106,7 +106,7 @@ internal static partial class HostLog
 
     public const int AuditEvent = 30;
 
-    // The level of the log does not apply to the audit log.
+    // SkipEnabledCheck: audit lines are written regardless of the configured log level.
     [LoggerMessage(AuditEvent, LogLevel.Information,
         "audit: session={Session} zxid={Zxid} user={User} client={Client} operation={Operation} znode={Znode} result={Result}",
         SkipEnabledCheck = true)]

@@ -28,12 +28,14 @@ internal static class HostMeters
         Meter.CreateObservableGauge("quorate.gc.pause.longest", () => LongestPause.TotalMilliseconds, "ms");
     }
 
-    /// <summary>The longest time from taking a batch of inputs to flushing its replies, on a server that serves clients.</summary>
+    /// <summary>
+    /// The longest time from dequeuing a batch of inputs to flushing its replies. Only batches run while serving clients count.
+    /// </summary>
     public static TimeSpan LongestStep => new(Interlocked.Read(ref _longestStepTicks));
 
     public static TimeSpan LongestPause => new(Interlocked.Read(ref _longestPauseTicks));
 
-    /// <summary>Counts a batch on a server that serves clients. Kernel thread only.</summary>
+    /// <summary>Records the metrics of one batch. Called only while the server is serving clients. Kernel thread only.</summary>
     public static void Batch(int inputs, TimeSpan taken)
     {
         Batches.Add(1);

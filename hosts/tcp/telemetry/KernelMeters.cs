@@ -22,10 +22,12 @@ internal sealed class KernelMeters : IDisposable
                 Publish(Metrics.All[row], name, row);
     }
 
-    /// <summary>When to publish the next copy; never if nothing has changed.</summary>
+    /// <summary>
+    /// When the kernel's metrics are next due to be published; <c>Instant.Never</c> if there has been no input since the last time.
+    /// </summary>
     public Instant NextPublish { get; private set; } = Instant.Never;
 
-    /// <summary>Publishes a copy after a batch if it is due. Kernel thread only.</summary>
+    /// <summary>Called after each batch. Publishes a fresh copy of the kernel's metrics if one is due. Kernel thread only.</summary>
     public void Served(Server server, Instant now, bool hadInput)
     {
         if (hadInput)
@@ -34,7 +36,8 @@ internal sealed class KernelMeters : IDisposable
             return;
         NextPublish = Instant.Never;
         _values = server.ReadMetrics();
-        if (_values.Count > 0)   // there are none during recovery; publish as soon as it ends
+        // There are no metrics during recovery. Do not start the interval then, so that they are published as soon as recovery ends.
+        if (_values.Count > 0)
             _next = now + Interval;
     }
 

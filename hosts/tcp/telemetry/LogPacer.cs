@@ -1,13 +1,18 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// Applies backpressure to writes while the log is behind, so that no client can force audit lines to be dropped. Thread-safe.
+/// Pauses client writes while the log output has a backlog, so that no client can force audit lines to be dropped. Thread-safe.
 /// </summary>
-/// <remarks>A hold lasts a second, and is renewed only when the log makes progress. So a stalled log does not stop the server.</remarks>
-/// <param name="bytesMax">The bytes of lines that may wait for a log that makes no progress.</param>
+/// <remarks>
+/// A pause lasts one second, and is renewed only while the backlog is draining. So a stalled log output does not stop the server.
+/// </remarks>
+/// <param name="bytesMax">How many bytes of lines may be queued for a stalled log output before lines are dropped.</param>
 internal sealed class LogPacer(long bytesMax)
 {
-    /// <summary>The limit on in-flight write bytes when auditing. These writes still produce lines after a hold has begun.</summary>
+    /// <summary>
+    /// The limit on uncommitted write bytes while auditing is on. It is small because writes already in flight still produce audit lines
+    /// after new writes have been paused.
+    /// </summary>
     public const int UncommittedBytes = 256 << 10;
 
     private const int ProgressBytes = 256 << 10;
@@ -16,7 +21,9 @@ internal sealed class LogPacer(long bytesMax)
     private long _waiting, _progress;
     private bool _isBehind;
 
-    /// <summary>Holds writes for that many tenths of a second; 0 ends the hold. Null without an audit log.</summary>
+    /// <summary>
+    /// A callback that pauses client writes for the given number of tenths of a second; 0 resumes them. Null if auditing is off.
+    /// </summary>
     public Action<byte>? Hold { get; set; }
 
     /// <summary>Accounts for a line that is about to be queued. Returns false if it must be dropped.</summary>
@@ -24,7 +31,7 @@ internal sealed class LogPacer(long bytesMax)
     {
         lock (_gate)
         {
-            // Allow more while the log is making progress: the lines of a single multi can exceed the usual limit.
+            // Allow a larger backlog while it is draining, because the audit lines of a single multi request can exceed the usual limit.
             if (_waiting > (_progress >= ProgressBytes ? 4 * bytesMax : bytesMax))
                 return false;
             if ((_waiting += bytes) > bytesMax / 16 && !_isBehind && Hold is not null)

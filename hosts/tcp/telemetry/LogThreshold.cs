@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The lowest level that the command quorate logs. An operator can change it while the server runs.</summary>
+/// <summary>The minimum log level of the <c>quorate</c> executable. An operator can change it while the server runs.</summary>
 internal static class LogThreshold
 {
     public static readonly string[] Names = ["debug", "info", "warning", "error"];

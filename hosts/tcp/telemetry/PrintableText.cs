@@ -1,6 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Text for terminals and logs. Clients and files choose parts of it, and must not control a terminal or forge a line.</summary>
+/// <summary>
+/// Escapes text for terminals and logs, so that input from clients or files cannot inject terminal control sequences or forge log lines.
+/// </summary>
 internal static class PrintableText
 {
     /// <summary>Replaces control and format characters by their escape sequences in JSON, such as \u001b.</summary>
@@ -20,14 +22,15 @@ internal static class PrintableText
     }
 
     /// <summary>
-    /// Includes Unicode format characters, which change text direction or have zero width, and so let one name spoof another.
+    /// Whether the character at the given index must be escaped. That includes Unicode format characters, which change text direction or
+    /// have zero width, and so could make one name look like another.
     /// </summary>
     private static bool IsHidden(string text, int at) =>
         CharUnicodeInfo.GetUnicodeCategory(text, at > 0 && char.IsSurrogatePair(text, at - 1) ? at - 1 : at) is UnicodeCategory.Control
             or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
 }
 
-/// <summary>A log whose messages are escaped, whichever provider of the application writes them.</summary>
+/// <summary>A logger that escapes control characters in every message before passing it to the application's logging provider.</summary>
 internal sealed class PrintableLogger<T>(ILogger log) : ILogger<T>
 {
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => log.BeginScope(state);

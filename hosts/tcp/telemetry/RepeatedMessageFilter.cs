@@ -3,7 +3,9 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Limits how often the same message is logged.</summary>
 internal sealed class RepeatedMessageFilter(TimeSpan interval)
 {
-    /// <summary>The largest number of remembered messages, since unauthenticated peers can cause any number of different ones.</summary>
+    /// <summary>
+    /// The limit on remembered messages. It bounds memory use, because unauthenticated peers can trigger any number of distinct messages.
+    /// </summary>
     private const int RememberedMax = 256;
 
     private readonly object _gate = new();

@@ -4,13 +4,16 @@ using static Quorate.Hosts.Tcp.TlsCertificates;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Decides whether new certificates may replace those in use: they must have no fault that the former ones lack.</summary>
-/// <remarks>A fault is described as the end of a sentence about the new certificate. Null stands for none.</remarks>
+/// <summary>
+/// Decides whether reloaded certificates may replace those in use. They are rejected only for a fault that the current certificates do not
+/// already have.
+/// </summary>
+/// <remarks>A fault is returned as text that completes the sentence "The certificate X ...". Null means no fault.</remarks>
 internal sealed class CertificateChange(TlsCertificates former, TlsCertificates next)
 {
     private static readonly TimeSpan RevocationTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Says why the files for members must not replace those in use, and what to do; null if they may.</summary>
+    /// <summary>Returns why the new peer TLS files must not replace those in use, with a remedy; null if they are acceptable.</summary>
     /// <param name="options">The options of the connections.</param>
     /// <param name="hosts">The certificate must match one of these hosts; null if they are unknown.</param>
     public FileRefusal? RefusalForMembers(TlsOptions options, string[]? hosts)
@@ -21,11 +24,13 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         if (fault is null)
             return null;
 
-        // Only the operator knows whether the former certificate was the wrong one.
+        // The previous certificate may be the wrong one. Only the operator can tell, so the message explains how to force the change.
         return new($"{Refusal(fault)} If they are correct, and the previous files leave this member cut off, restart it.");
     }
 
-    /// <summary>Says why the files for clients must not replace those in use, and what to do; null if they may.</summary>
+    /// <summary>
+    /// Returns why the client port's new TLS files must not replace those in use, with a remedy; null if they are acceptable.
+    /// </summary>
     public FileRefusal? RefusalForClients(TlsOptions options)
     {
         if (FaultForClients(HostsToKeep(options)) is not { } fault)
@@ -33,7 +38,8 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         if (IsWrongForAnyClient(options))
             return new(Refusal(fault));
 
-        // Only the operator knows whether clients expect the new certificate.
+        // This may be a planned change of host name or CA. Only the operator knows whether the clients are ready for it, so it takes a
+        // restart.
         var why = $"{Refusal(fault)} If you are changing hosts or the CA, and clients are prepared for that, restart the members one at a "
             + $"time. Test a client after each restart. Before each restart, run: quorate status --changing {KeyStoreKey}";
         return new(why, MayBePlanned: true);
@@ -79,7 +85,10 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         return null;
     }
 
-    /// <summary>Whether the member's own certificate has replaced the authority in the trust store, which a peer depends on.</summary>
+    /// <summary>
+    /// Whether the new trust store contains only this member's own certificate instead of the CA, and so would reject a peer that was
+    /// trusted before.
+    /// </summary>
     private bool TrustsOnlyItselfNow()
     {
         var trustsOnlyItself = next.Policy.CustomTrustStore is [var only] && only.Equals(next.Leaf);
@@ -90,14 +99,14 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
     {
         if (LostHosts(hosts) is { } lost)
             return lost;
-        // .NET does not check this, but Java does.
+        // Java clients require the digitalSignature key usage, but .NET's chain validation does not check it.
         if (MaySign(former.Leaf) && !MaySign(next.Leaf))
             return "is missing the digitalSignature keyUsage, which clients require";
         if (!Lacks(former.Leaf, ServerUsage) && Lacks(next.Leaf, ServerUsage))
             return next.Describe(X509ChainStatusFlags.NotValidForUsage, next.Leaf);
 
-        // The client port's trust store is for verifying clients, and may drop the server's CA. So a fault counts only if both the old and
-        // the new store report it.
+        // The client port's trust store exists to verify clients, so it may legitimately drop the CA of the server's certificate. A chain
+        // error therefore counts only if both the old and the new trust store report it.
         var faultsBefore = former.Verify(former.Chain, ServerUsage);
         var newFaults = next.Verify(next.Chain, ServerUsage) & former.Verify(next.Chain, ServerUsage) & ~faultsBefore;
         if (newFaults != X509ChainStatusFlags.NoError)
@@ -116,10 +125,13 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         return faults != X509ChainStatusFlags.NoError;
     }
 
-    /// <summary>Describes why a client that trusts only the top of the former chain would refuse the next one.</summary>
+    /// <summary>
+    /// Returns why a client that trusts only the previous certificate's CA would reject the new certificate; null if the CA is unchanged,
+    /// or if the old or the new trust store trusts both chains.
+    /// </summary>
     private string? OtherAuthority()
     {
-        // A self-signed certificate has no authority that its renewal could keep.
+        // A self-signed certificate has no CA, so its replacement cannot be required to have the same one.
         if (IsSelfSigned(former.Leaf))
             return null;
         var top = TopOf(former);
@@ -151,14 +163,16 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
     /// <summary>Returns the previous certificate's hosts. The new certificate must match at least one of them.</summary>
     private string[] HostsToKeep(TlsOptions options)
     {
-        // It must not lose a host of the server itself.
+        // If the previous certificate matches one of this server's own hosts and the new one does not, require that host, so that the
+        // change is rejected.
         foreach (var own in options.OwnHosts())
             if (!HostName.IsLoopback(own) && former.IsFor(own) && !next.IsFor(own))
                 return [own];
         if (former.WasOfOtherMember)
             return [];
 
-        // The new certificate may name a single host that the old wildcard covered. Loopback counts only if there are no other hosts.
+        // Also consider the new certificate's names, since it may name one host that the old wildcard covered. Loopback names are used only
+        // if there are no others.
         var commonName = former.Leaf.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
         string[] names = [.. HostsOf(former.Leaf), .. HostsOf(next.Leaf), commonName];
         string[] hosts = [.. names.Where(former.IsFor).Distinct()];
@@ -168,11 +182,14 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
 
     private string? NewRevocation() => FindRevoked(next) is { } revoked && FindRevoked(former) is null ? revoked : null;
 
-    /// <summary>Waits only briefly. The download continues, and the next check uses its result.</summary>
+    /// <summary>
+    /// Checks the given certificates for revocation, waiting at most <c>RevocationTimeout</c>. A slower CRL or OCSP download continues in
+    /// the background, and the next check uses its result.
+    /// </summary>
     private static string? FindRevoked(TlsCertificates certificates) =>
         certificates.FindRevoked(RevocationTimeout, RevocationTimeout).GetAwaiter().GetResult();
 
-    /// <summary>Returns the last certificate that the server sends.</summary>
+    /// <summary>Returns the certificate closest to the root in the chain that the server sends.</summary>
     private static X509Certificate2 TopOf(TlsCertificates certificates) =>
         certificates.Own.IntermediateCertificates is [.., var last] ? last : certificates.Leaf;
 

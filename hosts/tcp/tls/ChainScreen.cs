@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Ends a handshake before a chain is built for a certificate that could be expensive. Needs OpenSSL 3.</summary>
+/// <summary>
+/// Screens the certificates that the other side presents, and aborts the TLS handshake before chain building if they could be expensive to
+/// validate. Requires OpenSSL 3.
+/// </summary>
 /// <remarks>
 /// OpenSSL and .NET build a chain from the leaf up, using attacker-supplied keys and extensions. One crafted certificate can cost seconds,
 /// under a lock that all handshakes need. A screen uses only keys that are already trusted. It can only reject; the usual checks still
@@ -8,10 +11,12 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal sealed partial class ChainScreen
 {
-    /// <summary>The number of certificates that a side may send, as in Java.</summary>
+    /// <summary>The maximum number of certificates in a presented chain. Java has the same limit.</summary>
     public const int LengthMax = 10;
 
-    /// <summary>A generated certificate has about 300 bytes.</summary>
+    /// <summary>
+    /// The size limit for the self-signed certificate that a member with a peer secret generates. A genuine one is about 300 bytes.
+    /// </summary>
     private const int GeneratedBytesMax = 512;
 
     private const string Crypto = "libcrypto.so.3", Ssl = "libssl.so.3";
@@ -21,19 +26,25 @@ internal sealed partial class ChainScreen
 
     private static readonly Lazy<bool> Installation = new(RegisterWithOpenSsl);
 
-    private readonly Predicate<nint> _passes;   // gets the stack of certificates that the other side has sent
+    // Given the OpenSSL stack of certificates that the other side sent, returns whether the handshake may continue.
+    private readonly Predicate<nint> _passes;
 
     private ChainScreen(Predicate<nint> passes) => _passes = passes;
 
     public static bool IsInstalled => Installation is { IsValueCreated: true, Value: true };
 
-    /// <summary>Creates a screen that requires signatures that lead from a trusted certificate to that of the other side.</summary>
+    /// <summary>
+    /// Creates a screen that passes the other side's certificate only if a chain of valid signatures leads to it from the trust store.
+    /// </summary>
     /// <param name="trusted">The trust store.</param>
     /// <param name="refuse">Gets the subject of a refused certificate, and whether its chain is too long.</param>
     public static ChainScreen ForTrustStore(X509Certificate2Collection trusted, Action<X500DistinguishedName, bool> refuse) =>
         new(stack => IsSignedByTrusted(stack, trusted, refuse));
 
-    /// <summary>Creates a screen that requires a single small certificate without extensions, and with a key on a given curve.</summary>
+    /// <summary>
+    /// Creates a screen that passes only what a member with a peer secret generates: a single small certificate without extensions, whose
+    /// key is on the expected elliptic curve.
+    /// </summary>
     /// <param name="model">A certificate with a key on that curve.</param>
     /// <param name="refuse">Called if the other side is refused.</param>
     public static ChainScreen ForGenerated(X509Certificate2 model, Action refuse) => new(stack =>
@@ -44,7 +55,10 @@ internal sealed partial class ChainScreen
         return false;
     });
 
-    /// <summary>Prepares the screen for the certificates that are first used after this call. That affects the whole process.</summary>
+    /// <summary>
+    /// Hooks screening into OpenSSL for the whole process. It applies only to TLS contexts created afterwards, so call it before the
+    /// server's certificates are first used.
+    /// </summary>
     /// <returns>False if the system has no OpenSSL 3.</returns>
     public static bool Install() => Installation.Value;
 
@@ -54,7 +68,10 @@ internal sealed partial class ChainScreen
         await handshake();
     }
 
-    /// <summary>.NET does not expose its SSL_CTX. But OpenSSL passes each new context to the registered ex_data callbacks.</summary>
+    /// <summary>
+    /// Registers a callback that configures every new SSL_CTX. .NET does not expose its contexts, but OpenSSL passes each new one to the
+    /// registered ex_data callbacks.
+    /// </summary>
     private static unsafe bool RegisterWithOpenSsl() => OperatingSystem.IsLinux() && NativeLibrary.TryLoad(Ssl, out _)
         && CRYPTO_get_ex_new_index(SslContexts, 0, 0, &OnNewContext, 0, 0) >= 0;
 
@@ -63,7 +80,8 @@ internal sealed partial class ChainScreen
     {
         SSL_CTX_set_cert_verify_callback(context, &OnChain, 0);
         SSL_CTX_set_not_resumable_session_callback(context, &IsNotResumable);
-        _ = SSL_CTX_ctrl(context, AddMode, ReleaseIdleBuffers, 0);   // 32 KiB for each connection; .NET has no option for it
+        // SSL_MODE_RELEASE_BUFFERS saves 32 KiB per idle connection. .NET has no option for it.
+        _ = SSL_CTX_ctrl(context, AddMode, ReleaseIdleBuffers, 0);
     }
 
     /// <summary>Prevents TLS 1.2 session resumption, which would bypass the screen. For TLS 1.3, no tickets are issued instead.</summary>
@@ -91,7 +109,7 @@ internal sealed partial class ChainScreen
             ERR_clear_error();
         }
         X509_STORE_CTX_set_error(check, UnknownIssuer);
-        // Otherwise the connecting side ignores the result.
+        // Set SSL_VERIFY_PEER. Without it, OpenSSL ignores a failed verification when this side is the TLS client.
         SSL_set_verify(connection, VerifyPeer, 0);
         return 0;
     }
@@ -103,11 +121,14 @@ internal sealed partial class ChainScreen
         var certificate = OPENSSL_sk_value(stack, 0);
         if (i2d_X509(certificate, 0) > GeneratedBytesMax || X509_get_ext_count(certificate) != 0)
             return false;
-        var key = X509_get0_pubkey(certificate);   // null if it is malformed
+        var key = X509_get0_pubkey(certificate);   // null if the public key is malformed
         return key != 0 && EVP_PKEY_parameters_eq(X509_get0_pubkey(model.Handle), key) == 1;
     }
 
-    /// <summary>Checks a stack of certificates, and removes those that do not chain to a trusted certificate.</summary>
+    /// <summary>
+    /// Returns whether the leaf of the given OpenSSL certificate stack chains to a trusted certificate. If so, also removes from the stack
+    /// every certificate that does not.
+    /// </summary>
     private static unsafe bool IsSignedByTrusted(nint stack, X509Certificate2Collection trusted, Action<X500DistinguishedName, bool> refuse)
     {
         var count = OPENSSL_sk_num(stack);
@@ -116,7 +137,8 @@ internal sealed partial class ChainScreen
         var unknown = Enumerable.Range(0, Math.Min(count, LengthMax)).Select(index => OPENSSL_sk_value(stack, index)).ToList();
         if (known.Exists(pinned => HaveSameKey(pinned, own)))
             unknown.Remove(own);
-        // A self-signed copy of an authority stays unknown: OpenSSL would end the chain there, and miss the one that is cross-signed.
+        // Walk down from the trusted certificates, accepting each certificate that a known CA has signed. Skip a self-signed copy of a
+        // known CA, so that it is removed below: OpenSSL would end the chain at that copy, and miss the cross-signed one.
         for (var i = 0; i < known.Count; i++)
             foreach (var issued in unknown.FindAll(it => (it == own || !HaveSameKey(known[i], it)) && HasSigned(known[i], it)))
             {

@@ -10,7 +10,7 @@ internal sealed class ClientTlsTransport(Socket socket, SslStream stream) : TlsT
 {
     private const int TcpCork = 3;   // see tcp(7)
 
-    /// <summary>Above this size, one more packet costs little compared with the encryption.</summary>
+    /// <summary>The largest send that uses TCP_CORK. For larger sends, an extra packet costs little compared with the encryption.</summary>
     private const int CorkedBytesMax = 16 << 10;
 
     private readonly Socket _socket = socket;

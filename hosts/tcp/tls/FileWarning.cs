@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>What is wrong with a file of certificates or secrets. The log shows it as text.</summary>
+/// <summary>A problem with a certificate or secret file, and its remedy.</summary>
 internal sealed record FileWarning(FileFault Fault, string What, string Remedy = "")
 {
     public override string ToString() => $"{What} {Remedy}".Trim();
@@ -8,19 +8,21 @@ internal sealed record FileWarning(FileFault Fault, string What, string Remedy =
 
 internal enum FileFault
 {
-    /// <summary>A read of the files has not ended.</summary>
+    /// <summary>Reading the files has blocked, and has not returned yet.</summary>
     ReadHangs,
     /// <summary>The files have a fault, but the configuration has since switched to other files or settings.</summary>
     Superseded,
-    /// <summary>A certificate expires, but would outlast a restart.</summary>
+    /// <summary>A certificate expires soon, but there is still enough time to restart the server.</summary>
     ExpiresSoon,
-    /// <summary>A certificate has expired, or would not outlast a restart.</summary>
+    /// <summary>A certificate has expired, or would expire before a restart completes.</summary>
     ExpiresNow,
     /// <summary>The certificates in use lock out clients or members.</summary>
     Unfit,
-    /// <summary>The files have changed, and are refused.</summary>
+    /// <summary>The files have changed, but the new contents were rejected, so the previous contents remain in use.</summary>
     NotInUse,
-    /// <summary>The files have changed in a way that may be planned, and that only a restart applies.</summary>
+    /// <summary>
+    /// The files have changed in a way that may be intentional, such as a new CA, but that takes effect only after a restart.
+    /// </summary>
     AwaitsRestart,
 }
 

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A position in a stream of length-prefixed frames. The stream may be cut into pieces anywhere, even inside a prefix.</summary>
+/// <summary>
+/// Tracks frame boundaries in a stream of length-prefixed frames. The stream may be split into pieces anywhere, even inside a length
+/// prefix.
+/// </summary>
 internal struct FrameTracker
 {
     private uint _prefix;

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The stream below TLS. During the handshake, its operations continue in a step of the admission gate.</summary>
+/// <summary>
+/// The network stream under an <c>SslStream</c>. During the handshake, each read and write waits for a turn on a worker thread of the
+/// admission gate, so that the TLS computation that follows runs there.
+/// </summary>
 /// <remarks>
 /// An attacker can make a handshake expensive, so it must not run on a thread that serves sockets, nor fill the thread pool.
 /// </remarks>
@@ -11,7 +14,8 @@ internal sealed class HandshakeStream(PendingSocket pending, Transport? transpor
     /// <summary>The first byte of a TLS handshake.</summary>
     public const byte HandshakeRecord = 22;
 
-    private const int BytesMax = 40 << 10;   // Java permits 32 KiB for the message with the certificates
+    // The limit on bytes received during a handshake. It leaves room for the 32 KiB Certificate message that Java allows.
+    private const int BytesMax = 40 << 10;
 
     private PendingSocket? _pending = pending;
     private int _received;
@@ -54,7 +58,10 @@ internal sealed class HandshakeStream(PendingSocket pending, Transport? transpor
         ThrowIfEnded(hasTurn: await _pending!.TakeTurn());
     }
 
-    /// <summary>Avoids spending CPU time on a handshake that was dismissed or closed while it waited.</summary>
+    /// <summary>
+    /// Throws if the connection was dropped by the admission gate or closed while waiting for its turn, so that no more CPU time is spent
+    /// on its handshake.
+    /// </summary>
     private void ThrowIfEnded(bool hasTurn)
     {
         if (!hasTurn || Socket.SafeHandle.IsClosed)

@@ -5,11 +5,11 @@ internal abstract class Reloadable(string source, bool isWatched)
 {
     private TaskCompletionSource _round = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Why the content of the files is not in use; null if it is.</summary>
+    /// <summary>Why the last reload rejected the files' contents; null if they are in use.</summary>
     public FileRefusal? Refusal { get; protected set; }
 
     /// <summary>
-    /// Whether the value has a problem or a warning, and the configuration has since switched to other files or settings.
+    /// Whether a problem or warning about these files is out of date, because the configuration now names other files or settings.
     /// </summary>
     public bool IsSuperseded { get; set; }
 
@@ -19,21 +19,27 @@ internal abstract class Reloadable(string source, bool isWatched)
     /// <summary>The keys and the files whose change has caused the last reload.</summary>
     public string Changed { get; protected set; } = source;
 
-    /// <summary>Whether the value is read again as soon as a file has changed, without a request of an operator.</summary>
+    /// <summary>Whether changed files are reloaded automatically, rather than only on SIGHUP.</summary>
     public bool IsWatched => isWatched;
 
-    /// <summary>The sentence that follows advice to change the files, with a space before it; empty if they are watched.</summary>
+    /// <summary>
+    /// A sentence to append to advice about editing the files, reminding the operator to trigger a reload. It starts with a space, and is
+    /// empty if reloading is automatic.
+    /// </summary>
     public string Reminder => isWatched ? "" : " This server reloads changed files only after systemctl reload quorate, or kill -HUP PID.";
 
-    /// <summary>Reads the value again if a file has changed. If that fails, the former value stays.</summary>
+    /// <summary>Reloads the value if a file has changed or was rejected last time. On failure, the previous value stays in use.</summary>
     /// <returns>Whether there is a new value.</returns>
-    /// <exception cref="StartRefusedException">The new files cannot be used, for another reason than at the last call.</exception>
+    /// <exception cref="StartRefusedException">The new files cannot be used. Not thrown again while the reason stays the same.</exception>
     public abstract bool Reload();
 
-    /// <summary>Lets <see cref="Recheck"/> check all connections.</summary>
+    /// <summary>Wakes every <see cref="Recheck"/> loop, so that the credentials of all open connections are validated again.</summary>
     public void BeginRound() => Interlocked.Exchange(ref _round, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
-    /// <summary>Checks the credential of a connection in each round, and ends the connection when it is no longer accepted.</summary>
+    /// <summary>
+    /// Revalidates one connection's credential after each <c>BeginRound</c>, and closes the connection once the credential is no longer
+    /// accepted.
+    /// </summary>
     /// <param name="isOpen">Returns whether the connection still exists.</param>
     /// <param name="findFault">Returns why the credential is no longer accepted; null if it is.</param>
     /// <param name="end">Ends the connection, with that reason.</param>
@@ -62,14 +68,16 @@ internal sealed class Reloadable<T>(
     : Reloadable(NameOf(files[0]), isWatched)
     where T : class
 {
-    private string[] _inUse = Array.ConvertAll(files, DigestOf);   // before the value, so that a change in between is noticed
+    // The digests of the files in use. They are computed before the value is read, so that a file change in between still triggers a
+    // reload.
+    private string[] _inUse = Array.ConvertAll(files, DigestOf);
     private volatile T _current = OrRefuse(NameOf(files[0]), read);
 
     public T Current => _current;
 
     /// <summary>
-    /// Given the current value and a valid new one, returns an interim value and the reason if peers are not ready for the new one;
-    /// otherwise null.
+    /// An optional hook that can delay a valid change for which the peers are not ready. Given the current and the new value, it returns a
+    /// value to use in the meantime and the reason, or null to apply the new value.
     /// </summary>
     public Func<T, T, (T Interim, string? Why)?>? Postpone { get; set; }
 
@@ -117,8 +125,8 @@ internal sealed class Reloadable<T>(
     }
 
     /// <summary>
-    /// Wraps the many exception types that libraries throw for malformed files, so that none stops the file watcher or crashes the process
-    /// on SIGHUP.
+    /// Calls <paramref name="get"/>, and converts any exception to a <c>StartRefusedException</c>. Libraries throw many exception types for
+    /// malformed files, and none of them may stop the file watcher or crash the process on SIGHUP.
     /// </summary>
     private static TResult OrRefuse<TResult>(string name, Func<TResult> get)
     {

@@ -27,21 +27,26 @@ internal static class Revocation
     /// <summary>How long an OCSP response without a nextUpdate is valid.</summary>
     private static readonly TimeSpan DefaultValidity = TimeSpan.FromMinutes(15);
 
-    /// <summary>How far a CA's clock may be ahead. A response dated in the future would mask all others until that date.</summary>
+    /// <summary>
+    /// How far a CA's clock may be ahead of ours. Responses dated later are rejected: the newest response wins, so one dated in the future
+    /// would mask all others until that date.
+    /// </summary>
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(15);
 
     private static readonly ConcurrentDictionary<(string Url, string Subject), CachedLookup<Answer>> Answers = new();
 
     private static readonly HttpClient Http = new(new SocketsHttpHandler
     {
-        // .NET would reuse a connection that the responder is closing, as after HTTP/1.0, and does not repeat a POST that fails there.
+        // Do not reuse connections. .NET could pick one that the OCSP responder is closing (after an HTTP/1.0 response, for example), and
+        // would not retry the failed POST.
         PooledConnectionLifetime = TimeSpan.Zero,
         ConnectCallback = HostConnector.Connect,
     })
     { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = Math.Min(32 << 20, ProcessMemory.Available / 16) };
 
     /// <summary>
-    /// Checks the first <paramref name="issued"/> certificates of a chain, and words any fault as a statement about the leaf.
+    /// Checks the first <paramref name="issued"/> certificates of the chain for revocation. Returns text that completes a sentence about
+    /// the leaf certificate, such as "has been revoked"; null if there is no fault.
     /// </summary>
     public static async Task<string?> FindFault(
         X509Certificate2[] chain, int issued, TimeSpan? ageMax, TimeSpan queryTimeout, bool isDoubtEnough, CancellationToken cancel)
@@ -60,15 +65,20 @@ internal static class Revocation
         return null;
     }
 
-    /// <summary>Describes why a certificate is refused, as the end of a sentence; null if it is good.</summary>
+    /// <summary>
+    /// Checks one certificate's revocation status. Returns "has been revoked", or "may be revoked" with a reason if the status is unknown;
+    /// null if the certificate is good.
+    /// </summary>
     /// <param name="certificate">An otherwise trusted certificate. Attackers must not choose what the server downloads.</param>
     /// <param name="issuer">The certificate of its authority.</param>
     /// <param name="ageMax">The age at which a cached response is refreshed. Null bypasses the cache, as after a restart.</param>
     /// <param name="queryTimeout">
-    /// The age at which a pending query counts as unanswered. It runs from the start of the query, so a caller that retries gets through.
+    /// How long to wait for a CRL or OCSP query. It is measured from the start of the query, not of this call, so a client that retries
+    /// does not wait for the same slow source again.
     /// </param>
     /// <param name="cancel">
-    /// Stops waiting and reports the status as unknown, since a client can run out its time on purpose. The downloads continue.
+    /// Stops waiting. The status then counts as unknown rather than good, because a client could use up its handshake time on purpose to
+    /// skip the check. The downloads continue.
     /// </param>
     private static async Task<(string Fault, bool IsRevoked)?> Check(
         X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan? ageMax, TimeSpan queryTimeout, CancellationToken cancel)
@@ -80,7 +90,8 @@ internal static class Revocation
         if (sources.Count == 0)
             return Doubt("it has no HTTP URL for an OCSP responder or for a CRL that covers all revocation reasons");
 
-        // One source is enough, but wait for all: a slow one may know of a revocation.
+        // An answer from one CRL or OCSP responder is enough, but wait for all of them until the timeout: a slow one may know of a
+        // revocation.
         var asked = sources.ConvertAll(source => source.Refresh(ageMax ?? TimeSpan.Zero));
         Task all = Task.WhenAll(asked.Select(it => it.Query.WaitAsync(TimeLeft(it.Age), cancel)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -111,7 +122,8 @@ internal static class Revocation
         var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
         var isAuthority = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
 
-        var encodedIssuer = issuer.RawData;   // the sources outlive the connection, and with it the certificate
+        // Capture the issuer as bytes, because the cached lookups outlive the connection and its certificate objects.
+        var encodedIssuer = issuer.RawData;
         var sources = new List<CachedLookup<Answer>>();
         foreach (var url in lists.Where(IsHttp))
             sources.Add(Source(url, $"{isAuthority}", () => DownloadList(url, new(encodedIssuer), points, isAuthority)));
@@ -137,7 +149,9 @@ internal static class Revocation
         }
     }
 
-    /// <summary>Returns a digest of a serial number, so that a long list needs no object for each entry.</summary>
+    /// <summary>
+    /// Returns a 64-bit hash of a certificate serial number, so that a large CRL can be stored without an object per entry.
+    /// </summary>
     private static long KeyOf(ReadOnlySpan<byte> serial) => BitConverter.ToInt64(SHA256.HashData(serial.TrimStart((byte)0)));
 
     private static bool IsHttp(string url) => url.StartsWith("http", StringComparison.OrdinalIgnoreCase);
@@ -148,7 +162,10 @@ internal static class Revocation
         from name in (point.DistributionPointName?.Name as GeneralNames)?.GetNames() ?? []
         select name;
 
-    /// <summary>Keeps the newest answer: an attacker who can forge HTTP could replay a signed one from before a revocation.</summary>
+    /// <summary>
+    /// Creates a cached lookup for one CRL or OCSP URL. It remembers the most recently issued answer, because an attacker who can tamper
+    /// with HTTP could replay a validly signed answer from before a revocation.
+    /// </summary>
     private static CachedLookup<Answer> Lookup(string url, Func<Task<Answer>> query)
     {
         Answer? newest = null;
@@ -176,7 +193,8 @@ internal static class Revocation
     private static async Task<Answer> DownloadList(string url, Certificate issuer, GeneralName[] points, bool isAuthority)
     {
         var bytes = await Http.GetByteArrayAsync(new Uri(url));
-        await Task.Yield();   // a list can be long, and this may be a thread that serves sockets
+        // Move to the thread pool: parsing a large CRL is slow, and the download may have completed on a thread that serves sockets.
+        await Task.Yield();
         var (list, content, entries) = Split(bytes);
         if (!IsSigned(list.CertificateList, issuer, content))
             throw new FormatException(NotSigned);
@@ -193,7 +211,8 @@ internal static class Revocation
     }
 
     /// <summary>
-    /// Checks the CRL's scope: the CA's other CRLs are validly signed too, but would not list this certificate (RFC 5280, 6.3.3).
+    /// Returns whether the given CRL is a full list whose scope covers the certificate. A valid signature is not enough: the CA also signs
+    /// partial CRLs, which would not list this certificate (RFC 5280, 6.3.3).
     /// </summary>
     private static bool IsCompleteFor(X509Crl list, GeneralName[] points, bool isAuthority)
     {
@@ -217,7 +236,7 @@ internal static class Revocation
         var content = parts.PeekEncodedValue();
         var fields = parts.ReadSequence();
 
-        // Of at most seven fields, the entries are the only sequence after the third.
+        // A TBSCertList has at most seven fields. revokedCertificates is the only SEQUENCE after the third field.
         var head = new Asn1EncodableVector();
         AsnReader? entries = null;
         while (fields.HasData && head.Count < 8)
@@ -235,7 +254,7 @@ internal static class Revocation
     /// <summary>Returns a CRL as DER. It decodes PEM in place.</summary>
     private static Memory<byte> WithoutPem(Memory<byte> bytes)
     {
-        var isBinary = bytes.Span is [0x30, ..];   // the tag of a sequence
+        var isBinary = bytes.Span is [0x30, ..];   // DER starts with the ASN.1 SEQUENCE tag
         if (isBinary)
             return bytes;
         if (PemEncoding.TryFindUtf8(bytes.Span, out var pem)
@@ -278,19 +297,21 @@ internal static class Revocation
         if (entries.Length == 0 || entries.Append<IX509Extension>(response).Any(static it => it.GetCriticalExtensionOids()?.Count > 0))
             throw new FormatException("it covers other certificates, or has a critical extension");
 
-        // If the entries contradict each other, the worst counts.
+        // If the response has conflicting entries for this certificate, any "revoked" status and the earliest expiry win.
         var isRevoked = entries.Any(static entry => entry.GetCertStatus() is RevokedStatus);
         HashSet<long> revoked = isRevoked ? [KeyOf(serial.ToByteArray())] : [];
         return new(revoked, entries.Max(static entry => entry.ThisUpdate), entries.Min(ExpiryOf));
 
-        // A certificate must not vouch for itself.
+        // Whether the CA has authorized this signer as an OCSP responder. The certificate being checked is excluded, so that it cannot
+        // vouch for itself.
         bool IsDelegate(Certificate signer) =>
             signer.IsValidNow
             && IsSigned(signer.CertificateStructure, issuer)
             && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true
             && !signer.SerialNumber.Equals(serial);
 
-        // An answer that was signed in advance may name the issuer by another hash than the request.
+        // Match by serial number and issuer rather than by the whole id: a pre-signed response may identify the issuer with a different
+        // hash algorithm than the request used.
         bool IsAsked(CertificateID id) => serial.Equals(id.SerialNumber) && id.MatchesIssuer(issuer);
     }
 
@@ -301,7 +322,10 @@ internal static class Revocation
         return entry.NextUpdate ?? entry.ThisUpdate + DefaultValidity;
     }
 
-    /// <summary>Checks a certificate, a CRL or an OCSP response. Each begins with its content, an algorithm and a signature.</summary>
+    /// <summary>
+    /// Returns whether <paramref name="signer"/> has signed the given certificate, CRL or OCSP response. All three are ASN.1 sequences that
+    /// start with the content, the algorithm and the signature.
+    /// </summary>
     private static bool IsSigned(Asn1Encodable signed, Certificate signer, ReadOnlyMemory<byte> content = default)
     {
         try
@@ -312,7 +336,7 @@ internal static class Revocation
             if (TrustAnchors.HasBrokenHash(algorithm.Algorithm.Id) || key is RsaKeyParameters { Modulus.BitLength: < 1024 })
                 return false;
 
-            // The library would ignore the parameters of PSS, such as the length of the salt.
+            // Build the RSA-PSS verifier by hand, because BouncyCastle's GetSigner would ignore parameters such as the salt length.
             var isPss = algorithm.Algorithm.Equals(PkcsObjectIdentifiers.IdRsassaPss);
             var verifier = isPss ? PssVerifier(algorithm) : SignerUtilities.GetSigner(algorithm.Algorithm);
             var signedBytes = content.IsEmpty ? parts[0].GetDerEncoded() : content.Span;
@@ -322,7 +346,8 @@ internal static class Revocation
         }
         catch (Exception)
         {
-            return false;   // the library throws if the key is of another type, and the next signer may have the right one
+            // BouncyCastle throws if the key type does not match the algorithm. Return false, so that the caller can try the next signer.
+            return false;
         }
     }
 
@@ -336,7 +361,10 @@ internal static class Revocation
 
     private sealed record Answer(HashSet<long> Revoked, DateTime Issued, DateTime Expires, BigInteger? Number = null)
     {
-        /// <summary>Returns the newer of two answers. If their dates and numbers leave that open, the revocations of both count.</summary>
+        /// <summary>
+        /// Returns the newer of this answer and <paramref name="next"/>. If their issue dates and CRL numbers do not show which is newer,
+        /// merges the revocations of both.
+        /// </summary>
         public Answer With(Answer next)
         {
             var byDate = next.Issued.CompareTo(Issued);
@@ -344,7 +372,9 @@ internal static class Revocation
             var order = byDate + byNumber;
             if (order > 0)
                 return next.Over(this);
-            if (order < 0 && Issued <= DateTime.UtcNow)   // with a date in the future, the authority may have corrected its clock
+            // If this answer is dated in the future, merge instead: the next one may only look older because the CA has corrected its
+            // clock.
+            if (order < 0 && Issued <= DateTime.UtcNow)
                 return Over(next);
 
             var issued = next.Issued > Issued ? next.Issued : Issued;
@@ -352,7 +382,10 @@ internal static class Revocation
             return new(RevokedWith(next), issued, expires, Number?.Max(next.Number ?? Number));
         }
 
-        /// <summary>Only a valid answer lifts a revocation. Otherwise an older "good" of another source would count again.</summary>
+        /// <summary>
+        /// Returns this answer as the replacement for an older one. If this answer has expired, the older one's revocations are kept.
+        /// Dropping them would let a stale "good" from another source make a revoked certificate acceptable again.
+        /// </summary>
         private Answer Over(Answer older) => Expires > DateTime.UtcNow ? this : this with { Revoked = RevokedWith(older) };
 
         private HashSet<long> RevokedWith(Answer other) => Revoked.IsSupersetOf(other.Revoked) ? Revoked : [.. Revoked, .. other.Revoked];

@@ -4,8 +4,8 @@ using System.Text.Unicode;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// Formats the subject of a certificate like ZooKeeper's x509 identities: RFC 2253, most specific part first, as Java's
-/// X500Principal.getName() returns it. An ACL created with one server must match on the other, character by character.
+/// Formats a certificate's subject like ZooKeeper's x509 identities: RFC 2253, most specific part first, as Java's X500Principal.getName()
+/// returns it. The text must be identical, so that an ACL created on ZooKeeper matches on Quorate, and vice versa.
 /// </summary>
 internal static class SubjectName
 {
@@ -25,7 +25,7 @@ internal static class SubjectName
         ["0.9.2342.19200300.100.1.25"] = "DC",
     };
 
-    /// <summary>Returns the text of a name.</summary>
+    /// <summary>Formats the given distinguished name as an RFC 2253 string.</summary>
     /// <exception cref="AsnContentException">The name is malformed.</exception>
     public static string Text(X500DistinguishedName name)
     {
@@ -63,7 +63,8 @@ internal static class SubjectName
             UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString or UniversalTagNumber.T61String or
             UniversalTagNumber.IA5String or UniversalTagNumber.GeneralString or UniversalTagNumber.BMPString;
         var bytes = encoded.Slice(start, length);
-        // Unlike Java, this keeps the bytes where two names would read alike: Müller and Möller in Latin-1, or 牯潴 and root.
+        // Unlike Java, fall back to hex if decoding as UTF-8 could give two different names the same identity: Müller and Möller in
+        // Latin-1, or the BMPString 牯潴 and root.
         var isAmbiguous = !Utf8.IsValid(bytes)
             || (tag.TagValue == (int)UniversalTagNumber.BMPString && !Ascii.IsValid(Encoding.BigEndianUnicode.GetString(bytes)));
         return isString && !isAmbiguous ? Encoding.UTF8.GetString(bytes) : null;

@@ -9,7 +9,10 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger 
 {
     public Reloadable<TlsCertificates> Certificates { get; } = TlsCertificates.Read(options, "ssl.");
 
-    /// <summary>Runs a TLS handshake. If it fails, closes the socket and returns null. The caller logs a dismissal.</summary>
+    /// <summary>
+    /// Runs a client's TLS handshake. On failure, closes the socket and returns null. If the admission gate dropped the connection, the
+    /// caller logs that instead of this method.
+    /// </summary>
     public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(PendingSocket pending, IPEndPoint remote)
     {
         var socket = pending.Socket;

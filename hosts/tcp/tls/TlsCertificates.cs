@@ -3,7 +3,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The certificate of a server for a kind of connection, and the authorities whose certificates it accepts.</summary>
+/// <summary>The server's certificate and its trusted CAs, for either client or peer connections.</summary>
 internal sealed class TlsCertificates
 {
     public const string KeyStoreKey = "ssl.keyStore.location";
@@ -18,12 +18,15 @@ internal sealed class TlsCertificates
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30);
 
     private readonly X509Certificate2 _firstToExpire;
-    private readonly string _keyStore, _trustStore;   // the keys with their files, for messages
+    private readonly string _keyStore, _trustStore;   // "configuration key=path", for messages
     private readonly bool _trustEndsFirst;
-    private volatile ReadOnlyMemory<byte>[]? _lastTrusted;   // encoded, since a connection disposes its certificates
+    // Stored as encoded bytes, because a connection disposes its certificate objects when it closes.
+    private volatile ReadOnlyMemory<byte>[]? _lastTrusted;
     private volatile bool _distrustsLast;
 
-    /// <summary>Reads the files. With <paramref name="kept"/>, that chain takes the place of the key store.</summary>
+    /// <summary>
+    /// Reads the key store and the trust store. If <paramref name="kept"/> is given, that chain is used instead of reading the key store.
+    /// </summary>
     private TlsCertificates(TlsOptions options, string prefix, X509Certificate2[]? kept = null)
     {
         Chain = kept ?? ReadKeyStore(options, prefix);
@@ -46,7 +49,7 @@ internal sealed class TlsCertificates
             _trustEndsFirst = true;
         }
 
-        // The highest one, so that several authorities below a trusted root count as one.
+        // Take the trusted certificate closest to the root, so that different intermediate CAs under one trusted root count as the same CA.
         var anchor = chain.ChainElements.LastOrDefault(element => Policy.CustomTrustStore.Contains(element.Certificate))?.Certificate;
         IsPinned = Leaf.Equals(anchor);
         Authority = anchor is null ? "" : NameOfAuthority(anchor);
@@ -70,13 +73,15 @@ internal sealed class TlsCertificates
     /// </summary>
     public DateTimeOffset Expires => _firstToExpire.NotAfter;
 
-    /// <summary>The name and the key of the certificate in the trust store on which the server's own depends; empty if none.</summary>
+    /// <summary>
+    /// The subject and key fingerprint of the trust store entry that the server's certificate chains to; empty if there is none.
+    /// </summary>
     public string Authority { get; }
 
-    /// <summary>Whether the server's certificate is in the trust store itself, and depends on no authority there.</summary>
+    /// <summary>Whether the server's certificate is trusted because it is itself in the trust store, rather than through a CA.</summary>
     public bool IsPinned { get; }
 
-    /// <summary>The configuration key of the trusted authorities.</summary>
+    /// <summary>The configuration key of the trust store, for messages.</summary>
     public string TrustKey { get; }
 
     public string Untrusted => $"was not issued by a trusted CA ({TrustKey})";
@@ -84,10 +89,15 @@ internal sealed class TlsCertificates
     /// <summary>Whether this is the certificate of the client port, and lacks a key usage that clients require.</summary>
     public bool IsRefusedByClients { get; }
 
-    /// <summary>What <see cref="IsOfOtherMember"/> returned when the files were read.</summary>
+    /// <summary>
+    /// Whether the certificate named only other members' hosts when the files were read (see <see cref="IsOfOtherMember"/>).
+    /// </summary>
     public bool WasOfOtherMember { get; }
 
-    /// <summary>The chain of the last peer that the trust store has accepted, or a former trust store; null if there is none.</summary>
+    /// <summary>
+    /// The certificate chain of the most recently accepted client or peer; null if there is none. It is kept across reloads, to test a new
+    /// trust store against it.
+    /// </summary>
     public X509Certificate2[]? LastTrusted => _lastTrusted?.Select(static it => X509CertificateLoader.LoadCertificate(it.Span)).ToArray();
 
     private bool IsForMembers => TrustKey == PeerOptions.TrustStoreKey;
@@ -127,7 +137,8 @@ internal sealed class TlsCertificates
 
     private static X509ChainPolicy ReadTrustStore(TlsOptions options, string prefix)
     {
-        // Downloads of .NET block the thread. Peers send their intermediate certificates, and Revocation asks the authorities.
+        // Disable .NET's own downloads of issuers and CRLs, which block the thread. They are not needed: peers send their intermediate
+        // certificates, and the Revocation class does the revocation checks.
         var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
         if (options.TrustStore is null)
             return policy;
@@ -139,7 +150,8 @@ internal sealed class TlsCertificates
 
     private SslStreamCertificateContext CreateContext()
     {
-        // .NET sends a single chain, and would end it at a root instead of its cross-signed twin.
+        // Leave out a self-signed root if the key store also has a cross-signed certificate for it. .NET sends only one chain, and would
+        // end it at the root without the cross-signed certificate.
         var others = Chain[1..];
         var context = SslStreamCertificateContext.Create(Leaf, [.. others.Where(it => !IsRootWithTwin(it))], offline: true);
         var sent = context.IntermediateCertificates;
@@ -193,7 +205,10 @@ internal sealed class TlsCertificates
             + "SHA-256. If the file has a better key, remove this one.");
     }
 
-    /// <summary>Orders the keys of a key store. As in Java, one that is valid now and fit for a server comes first.</summary>
+    /// <summary>
+    /// Returns a sort key for choosing among a key store's entries; lower is better. As in Java, a certificate that is currently valid and
+    /// usable by a TLS server is preferred.
+    /// </summary>
     public static (bool, bool, bool, bool, bool) Flaws(X509Certificate2 own)
     {
         var hasOddKeyType = TlsFiles.FaultOfKeyType(own) is not null;
@@ -215,7 +230,7 @@ internal sealed class TlsCertificates
     public static bool MaySign(X509Certificate2 certificate) => certificate.Extensions.OfType<X509KeyUsageExtension>()
         .All(static extension => extension.KeyUsages.HasFlag(X509KeyUsageFlags.DigitalSignature));
 
-    /// <summary>Whether a certificate lists its extended key usages without this one, or Netscape's type forbids it.</summary>
+    /// <summary>Whether the certificate's extendedKeyUsage or nsCertType extension rules out the given usage.</summary>
     public static bool Lacks(X509Certificate2 own, string usage)
     {
         return !own.Extensions.OfType<X509EnhancedKeyUsageExtension>().All(Permits) || NetscapeForbids(own, usage);
@@ -224,7 +239,10 @@ internal sealed class TlsCertificates
             listed.EnhancedKeyUsages.OfType<Oid>().Any(it => it.Value == usage || it.Value == AnyUsage);
     }
 
-    /// <summary>The first bit of Netscape's type permits the use by a TLS client, the second by a server. .NET ignores both.</summary>
+    /// <summary>
+    /// Whether the legacy nsCertType extension, which .NET ignores, rules out the given usage. Its first bit permits use by a TLS client,
+    /// and its second by a TLS server.
+    /// </summary>
     private static bool NetscapeForbids(X509Certificate2 own, string? usage)
     {
         var permission = usage == ClientUsage ? 0x80 : 0x40;
@@ -232,7 +250,8 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>
-    /// Keeps the current certificate while another member rejects the new one. That member may not have the new trust store yet.
+    /// If a peer rejects the new certificate, returns the current certificate combined with the new trust store, and an explanation;
+    /// otherwise null. The peer may simply not have its new trust store yet.
     /// </summary>
     public (TlsCertificates, string?)? KeepIfRefused(TlsCertificates next, TlsOptions options, Func<LinkFailure?> tryNext)
     {
@@ -255,8 +274,8 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>
-    /// A new client trust store must apply immediately, since it may remove a compromised CA. So if it rejects the last accepted client,
-    /// that only causes a warning.
+    /// Carries the last accepted chain over from the previous certificates, and notes whether the new client trust store rejects it. That
+    /// only causes a warning: a new trust store must apply immediately, because it may remove a compromised CA.
     /// </summary>
     private void InheritLastTrusted(TlsCertificates former)
     {
@@ -272,7 +291,10 @@ internal sealed class TlsCertificates
         return namesOnlyMembers && !options.OwnHosts().Any(host => !HostName.IsLoopback(host) && IsFor(host));
     }
 
-    /// <summary>Whether a certificate names a host. As in ZooKeeper, its common name counts only if it lists no hosts at all.</summary>
+    /// <summary>
+    /// Whether the certificate matches the given host. As in ZooKeeper, the common name is used only if there are no DNS or IP subject
+    /// alternative names.
+    /// </summary>
     public static bool Names(X509Certificate2 certificate, string host) =>
         Uri.CheckHostName(host) != UriHostNameType.Unknown
         && certificate.MatchesHostname(host, allowCommonName: HostsOf(certificate).Length == 0);
@@ -287,7 +309,10 @@ internal sealed class TlsCertificates
         return VerifySigner(chain).Faults;
     }
 
-    /// <summary>As <see cref="TrustAnchors.Verify"/>. As in Java, an issued certificate must also permit signatures.</summary>
+    /// <summary>
+    /// Validates a chain with <see cref="TrustAnchors.Verify"/>. As in Java, a CA-issued leaf must also allow digital signatures, and its
+    /// nsCertType must allow the required usages.
+    /// </summary>
     public static (X509ChainStatusFlags Faults, int Length) VerifySigner(X509Chain chain)
     {
         var (faults, length) = TrustAnchors.Verify(chain);
@@ -301,7 +326,7 @@ internal sealed class TlsCertificates
         return (faults, length);
     }
 
-    /// <summary>Describes the faults of a certificate, as the end of a sentence; null if there are none.</summary>
+    /// <summary>Describes chain errors in words that complete the sentence "The certificate ..."; null if there are none.</summary>
     public string? Describe(X509ChainStatusFlags faults, X509Certificate2 certificate) => faults switch
     {
         X509ChainStatusFlags.NoError => null,
@@ -337,7 +362,10 @@ internal sealed class TlsCertificates
         return $"depends on a CA certificate that has expired or is not valid yet (in its chain or in {TrustKey})";
     }
 
-    /// <summary>Describes why a member with this trust store would refuse the certificate, apart from its dates; otherwise null.</summary>
+    /// <summary>
+    /// Returns why a peer with the same trust store would reject this server's certificate, ignoring validity dates; null if it would
+    /// accept it.
+    /// </summary>
     public string? FaultAsMember(string? host)
     {
         if (host is not null && !IsFor(host))
@@ -349,7 +377,10 @@ internal sealed class TlsCertificates
     public string? FaultOfSuccessor(TlsOptions now, TlsOptions then, TlsCertificates next, string[] hosts) =>
         new CertificateChange(this, next).FaultAfterRestart(now, then, hosts);
 
-    /// <summary>Says what to do if something expires soon or has expired, or if clients are locked out; otherwise null.</summary>
+    /// <summary>
+    /// Returns a warning with a remedy if the server's certificate or a CA has expired or expires soon, or if clients are locked out;
+    /// otherwise null.
+    /// </summary>
     public string? FindWarning(DateTimeOffset now)
     {
         if (FindFault(now) is { } fault)
@@ -368,10 +399,12 @@ internal sealed class TlsCertificates
             + $"or switch CAs (see {Guide}).";
     }
 
-    /// <summary>Whether the certificates would outlast a restart, so that an expiry warning need not block it.</summary>
+    /// <summary>
+    /// Whether the certificates have no fault and stay valid for over an hour. If so, an expiry warning is no reason to hold off a restart.
+    /// </summary>
     public bool StillWork(DateTimeOffset now) => !HasFault(now) && Expires > now.AddHours(1);
 
-    /// <summary>Whether the certificates lock somebody out for another reason than their expiry.</summary>
+    /// <summary>Whether clients or peers are locked out for a reason other than certificate expiry.</summary>
     public bool HasFault(DateTimeOffset now) => FindFault(now) is not null;
 
     private string? FindFault(DateTimeOffset now)
@@ -390,7 +423,10 @@ internal sealed class TlsCertificates
         return null;
     }
 
-    /// <summary>Returns why a handshake with this server itself fails, or null. Only the system knows which keys it refuses.</summary>
+    /// <summary>
+    /// Runs a trial TLS handshake over loopback with this certificate, and returns why it failed, or null. That is the only way to learn
+    /// whether the system's TLS library accepts the key.
+    /// </summary>
     public string? TryHandshake(TlsOptions options, TlsOptions? ofCaller = null)
     {
         try
@@ -409,7 +445,9 @@ internal sealed class TlsCertificates
                 RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
             });
             _ = calling.ContinueWith(static failed => failed.Exception, TaskScheduler.Default);
-            if (calling.IsFaulted)   // the system refuses the options, and the server would wait in vain
+            // If the TLS library has already rejected the client's options, throw now. Otherwise the server side would wait until the
+            // timeout.
+            if (calling.IsFaulted)
                 calling.GetAwaiter().GetResult();
             server.AuthenticateAsServerAsync(new SslServerAuthenticationOptions
             {
@@ -449,7 +487,7 @@ internal sealed class TlsCertificates
         return await Revocation.FindFault(certificates, issued, ageMax, timeout / 2, isDoubtEnough: true, late.Token);
     }
 
-    /// <summary>Whether those who connect to this port would accept the certificate for a host.</summary>
+    /// <summary>Whether this port's clients or peers would accept the server's certificate as matching the given host.</summary>
     public bool IsFor(string host)
     {
         if (!Names(Leaf, host.Replace('*', 'x')))   // test a wildcard with an arbitrary label
@@ -461,8 +499,9 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>
-    /// OpenSSL clients are stricter than members: they accept no trailing dot, no wildcard such as *.local, and no wildcard match for a
-    /// label with an underscore.
+    /// Returns the certificate names that an OpenSSL client accepts for the given host: the host itself and its wildcard. These clients are
+    /// stricter than members: they accept no trailing dot, no wildcard such as *.local, and no wildcard match for a label with an
+    /// underscore.
     /// </summary>
     private static string[] NamesForClients(string host) => [host, Regex.Replace(host, @"^[^._]+(?=\.[^.]+\.)", "*")];
 

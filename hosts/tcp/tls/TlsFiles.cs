@@ -47,7 +47,9 @@ internal static partial class TlsFiles
             };
             return all.Count > 0 ? Readable(all, isOwn: wantsKey) : throw new FormatException("the file has no certificate");
         }
-        catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a corrupt file, some with a stack trace
+        // Catch everything: the JKS and ASN.1 parsers throw many exception types for a corrupt file. Some messages include a stack trace,
+        // so only the first line is kept.
+        catch (Exception e)
         {
             throw new StartRefusedException($"{key}.location={path}: {e.Message.Split('\n')[0].TrimEnd('.')}."
                 + (e is UnauthorizedAccessException ? $" It must be a file that the user {FolderAccess.UserName} can read." : ""), e);
@@ -75,7 +77,8 @@ internal static partial class TlsFiles
         if (secret is not [0x30, ..] || !AsnDecoder.TryReadEncodedValue(secret, AsnEncodingRules.BER, out _, out _, out _, out _))
             throw new FormatException(FaultOfKeyType(all[0]) ?? "the private key is corrupt, or is not PKCS#8, PKCS#1 or SEC 1");
 
-        // ZooKeeper reads PKCS#8 under any label. It has an algorithm: first if it is encrypted, and otherwise after a version.
+        // ZooKeeper accepts a PKCS#8 key under any PEM label, so detect the format from the content. PKCS#8 has an AlgorithmIdentifier
+        // sequence as its first field if the key is encrypted, and as its second field if not.
         var fields = new AsnReader(secret, AsnEncodingRules.BER).ReadSequence();
         var isEncrypted = Asn1Tag.Decode(fields.ReadEncodedValue().Span, out _) == Asn1Tag.Sequence;
         label = isEncrypted ? "ENCRYPTED PRIVATE KEY" : fields.PeekTag() == Asn1Tag.Sequence ? "PRIVATE KEY" : label;
@@ -87,7 +90,10 @@ internal static partial class TlsFiles
         return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
     }
 
-    /// <summary>OpenSSL can append the purposes for which a certificate is trusted, and then those for which it is rejected.</summary>
+    /// <summary>
+    /// Loads a certificate. OpenSSL can append trust settings to one: a list of trusted purposes, then a list of rejected ones. Throws if
+    /// those settings mark a CA as not trusted for client authentication.
+    /// </summary>
     private static X509Certificate2 LoadCertificate(byte[] bytes, bool isAuthority)
     {
         var certificate = X509CertificateLoader.LoadCertificate(bytes);
@@ -99,10 +105,14 @@ internal static partial class TlsFiles
                 + "trust settings. Remove its block. To trust it, replace the block with the output of: openssl x509");
 
         bool? ListsClients(Asn1Tag tag) => !marks.HasData || marks.PeekTag() != tag ? null
-            : Regex.IsMatch(Convert.ToHexString(marks.ReadEncodedValue().Span), "06082B06010505070302|0604551D2500");   // clientAuth, any
+            // The OIDs of clientAuth and anyExtendedKeyUsage.
+            : Regex.IsMatch(Convert.ToHexString(marks.ReadEncodedValue().Span), "06082B06010505070302|0604551D2500");
     }
 
-    /// <summary>Forces the fields that .NET decodes lazily. A later failure would be blamed on the key or on the other store.</summary>
+    /// <summary>
+    /// Reads the certificate fields that .NET decodes lazily, so that a malformed one is reported for this file. A later failure would be
+    /// blamed on the private key or on the wrong store.
+    /// </summary>
     private static X509Certificate2Collection Readable(X509Certificate2Collection all, bool isOwn)
     {
         foreach (var certificate in all)
@@ -118,7 +128,7 @@ internal static partial class TlsFiles
         return all;
     }
 
-    /// <summary>Decodes as Java does, which needs no padding.</summary>
+    /// <summary>Decodes Base64 with or without padding, as Java does.</summary>
     private static byte[] FromBase64(string text)
     {
         var paddingLength = -text.Count(static it => !char.IsWhiteSpace(it)) & 3;
@@ -140,7 +150,7 @@ internal static partial class TlsFiles
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException)
             {
-                // It may belong to the next one.
+                // The key may belong to the next certificate.
             }
         throw new FormatException(FaultOfKeyType(all[0])
             ?? $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key matches none of the certificates (if so, "
@@ -155,8 +165,13 @@ internal static partial class TlsFiles
         : own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
         : $"the certificate has a key of type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
 
-    /// <summary>Looks for the OIDs of algorithms that .NET does not support, because it reports them as a wrong password.</summary>
-    /// <remarks>In the order of the pattern: RC4, HMAC with the three hashes, the hashes themselves, and scrypt.</remarks>
+    /// <summary>
+    /// Whether the key data is protected with an algorithm that .NET does not support. It searches for their OIDs, because .NET would only
+    /// report a wrong password.
+    /// </summary>
+    /// <remarks>
+    /// The pattern matches, in order: RC4; HMAC with SHA-224, SHA-512/224 or SHA-512/256; those three hashes alone; and scrypt.
+    /// </remarks>
     private static bool HasOddProtection(byte[] bytes) =>
         Regex.IsMatch(Convert.ToHexString(bytes), "2A864886F70D(010C010[12]|020[8CD])|60864801650304020[456]|2B06010401DA47040B");
 
@@ -185,10 +200,12 @@ internal static partial class TlsFiles
         }
         catch (IOException) when (bytes.Length - bytes.AsSpan().TrimEnd("\r\n"u8).Length is > 0 and <= LineEndBytesMax)
         {
-            // Java ignores a line end that a tool has appended. The checksum itself can end in such bytes, so strip them one at a time.
+            // Java ignores a newline that a tool has appended to a JKS file. The file's checksum can itself end in CR or LF, so remove one
+            // byte at a time and retry.
             return Jks(bytes[..^1], password, key, wantsKey);
         }
-        catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader trusts length fields
+        // The JKS parser trusts length fields, so a corrupt file can cause even an OutOfMemoryException.
+        catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)
         {
             throw new FormatException($"{key}.password is wrong for this JKS file, "
                 + $"or the file is corrupt or has trailing bytes ({e.GetBaseException().Message})", e);
@@ -199,7 +216,7 @@ internal static partial class TlsFiles
     {
         try
         {
-            // .NET's default limits are meant for untrusted files. Java's own trust store can exceed them.
+            // Disable .NET's PKCS#12 loader limits. They are meant for untrusted files, and Java's own trust store can exceed them.
             return X509Certificate2.GetCertContentType(bytes) == X509ContentType.Cert
                 ? [X509CertificateLoader.LoadCertificate(bytes)]
                 : X509CertificateLoader.LoadPkcs12Collection(bytes, password, loaderLimits: Pkcs12LoaderLimits.DangerousNoLimits);
@@ -232,10 +249,14 @@ internal static partial class TlsFiles
         }
     }
 
-    /// <summary>In a PKCS#12 file Java trusts the entries that keytool has marked, and not the authorities above a key.</summary>
+    /// <summary>
+    /// Reduces a PKCS#12 trust store to the certificates that Java would trust: those with a private key, and those that keytool has marked
+    /// as trusted. CAs that are only part of a key's chain are dropped.
+    /// </summary>
     private static X509Certificate2Collection WithoutChains(X509Certificate2Collection all, byte[] bytes, string? password)
     {
-        if (all.Count < 2 || !all.Any(static it => it.HasPrivateKey))   // OpenSSL makes stores without keys and marks
+        // Trust everything in a store without private keys, because OpenSSL creates such stores without keytool's trust attribute.
+        if (all.Count < 2 || !all.Any(static it => it.HasPrivateKey))
             return all;
         var store = new Pkcs12StoreBuilder().Build();
         store.Load(new MemoryStream(bytes), (password ?? "").ToCharArray());
@@ -245,7 +266,9 @@ internal static partial class TlsFiles
         return [.. all.Where(static it => it.HasPrivateKey), .. marked];
     }
 
-    /// <summary>As lenient as ZooKeeper: a block need not begin on a new line, and a commented-out block is ignored.</summary>
+    /// <summary>
+    /// Matches a PEM block as leniently as ZooKeeper does: it need not start on a new line, and a commented-out block is ignored.
+    /// </summary>
     [GeneratedRegex("-BEGIN ([A-Z0-9 ]+)-+([^#]*?)-+END ", RegexOptions.IgnoreCase)]
     private static partial Regex PemBlock();
 }

@@ -12,8 +12,8 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     private static readonly TimeSpan AgeForNew = TimeSpan.FromSeconds(5), AgeForExisting = TimeSpan.FromMinutes(1);
 
     private TlsCertificates _certificates = source.Current;
-    private X509Certificate2[] _chain = [];   // of the other side
-    private int _issued;                      // how many of them come before the trusted one
+    private X509Certificate2[] _chain = [];   // the other side's certificate chain, leaf first
+    private int _issued;                      // the number of certificates in _chain before the trust anchor
 
     /// <summary>Whether the client has sent the first message of a handshake.</summary>
     public bool HasBegun { get; private set; }
@@ -27,7 +27,9 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     /// <summary>The certificate that this side presents.</summary>
     public X509Certificate2 OwnCertificate => _certificates.Leaf;
 
-    /// <summary>Runs the handshake behind a <see cref="ChainScreen"/>.</summary>
+    /// <summary>
+    /// Runs the handshake with a <see cref="ChainScreen"/>, which rejects untrusted certificates before the expensive chain building.
+    /// </summary>
     public Task Run(Func<Task> authenticate) =>
         ChainScreen.ForTrustStore(_certificates.Policy.CustomTrustStore, RefuseChain).Run(authenticate);
 
@@ -43,8 +45,9 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
             ClientCertificateRequired = options.Clients != ClientCertificates.None,
             CertificateChainPolicy = _certificates.Policy,
             RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accept(certificate, chain),
-            // A resumed session lacks the intermediate certificates. But without this option, .NET builds a context of OpenSSL for each
-            // connection. So enable it only where the ChainScreen prevents actual resumption.
+            // Sessions must not be resumed, because a resumed session lacks the client's intermediate certificates. But with this option
+            // off, .NET creates a new OpenSSL context for every connection. So turn it on only where ChainScreen prevents actual
+            // resumption.
             AllowTlsResume = ChainScreen.IsInstalled && options.Clients == ClientCertificates.Need,
         };
     }
@@ -62,7 +65,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         AllowRenegotiation = false,
     };
 
-    /// <summary>Describes the exception of a handshake, as the end of a sentence.</summary>
+    /// <summary>Returns why a TLS handshake failed, as a clause for a log message.</summary>
     public static string ReasonOf(Exception e)
     {
         var cause = e.GetBaseException();
@@ -76,14 +79,18 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         return new(why);
     }
 
-    /// <summary>Runs the checks that ask other servers. Call it after the TLS handshake, before the connection is used.</summary>
+    /// <summary>
+    /// Runs the certificate checks that need network lookups: revocation and reverse DNS. Call it after the TLS handshake, before the
+    /// connection is used.
+    /// </summary>
     /// <param name="client">The address that the certificate must name, itself or by its DNS name; null for no such check.</param>
     /// <param name="timeout">The time for the whole handshake. Revocation queries get half of it.</param>
     /// <param name="cancel">Ends the wait.</param>
     /// <exception cref="AuthenticationException">The certificate is refused.</exception>
     public async Task Complete(IPAddress? client, TimeSpan timeout, CancellationToken cancel)
     {
-        if (Certificate is null && options.Clients == ClientCertificates.Need)   // even if .NET has skipped its check for a resumed session
+        // Check again for a missing certificate, because .NET may skip the validation callback for a resumed session.
+        if (Certificate is null && options.Clients == ClientCertificates.Need)
             throw Refuse(missing);
         if (await FindRevoked(AgeForNew, timeout / 2, isDoubtEnough: true, cancel) is { } fault)
             throw Refuse(fault);
@@ -145,7 +152,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     {
         try
         {
-            // The owner of an address chooses its name, so the name must lead back to the address.
+            // Confirm the reverse DNS name with a forward lookup, because whoever owns an IP address can give it any PTR record.
             var name = Dns.GetHostEntry(address).HostName;
             return TlsCertificates.Names(certificate, name) && Dns.GetHostAddresses(name).Contains(address);
         }

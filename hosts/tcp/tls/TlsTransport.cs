@@ -14,7 +14,7 @@ internal abstract class TlsTransport(Socket socket, SslStream stream, WorkerThre
 
     public override ValueTask<int> Receive(Memory<byte> buffer) => stream.ReadAsync(buffer);
 
-    /// <summary>The encrypted copy lies in a pooled array, which can be twice as large.</summary>
+    /// <summary>Allows for the encrypted copy of the data, which is held in a pooled array of up to twice its size.</summary>
     public override int MemoryToSend(int bytes) => 2 * bytes;
 
     public override int TrySend(ReadOnlySpan<byte> bytes) => 0;
@@ -34,14 +34,14 @@ internal abstract class TlsTransport(Socket socket, SslStream stream, WorkerThre
     {
         try
         {
-            // Send close_notify, so that the peer can distinguish a normal end from an aborted connection. A client that does not read may
-            // leave no space for it.
+            // Send close_notify, so that the peer can distinguish a normal end from an aborted connection. The timeout is needed because
+            // the send buffer may be full if the client is not reading.
             await stream.ShutdownAsync().WaitAsync(ShutdownTimeout);
             socket.Shutdown(SocketShutdown.Both);
         }
         catch (Exception e) when (!IsEnd(e))
         {
-            // The time is up, or the TLS library refuses to send: it does after a corrupt record and during a renegotiation.
+            // close_notify timed out, or the TLS library refused to send it, as it does after a corrupt record or during renegotiation.
             Dispose();
         }
         catch (Exception e) when (IsEnd(e))
