@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Memory;
 
 /// <summary>
-/// The clock and timers of a <see cref="ManualTime"/> for clients and programs. Timers fire in order when the time is advanced past them,
-/// on the thread that advances it.
+/// Exposes a <see cref="ManualTime"/> as a <c>TimeProvider</c> for clients and application code. Timers fire in order when the time is
+/// advanced past their due times, on the thread that advances it.
 /// </summary>
 internal sealed class ManualClock(ManualTime time) : TimeProvider
 {
@@ -35,7 +35,7 @@ internal sealed class ManualClock(ManualTime time) : TimeProvider
         return timer;
     }
 
-    /// <summary>Fires the timers that are due. Call it without a lock, since callbacks may do anything.</summary>
+    /// <summary>Fires the timers that are due. Do not hold a lock when calling this, because timer callbacks run arbitrary code.</summary>
     public void Fire()
     {
         while (Take() is { } timer)
@@ -48,7 +48,7 @@ internal sealed class ManualClock(ManualTime time) : TimeProvider
             return FirstDue() <= GetTimestamp() ? _due.Dequeue() : null;
     }
 
-    /// <summary>Returns when the next timer is due. Drops entries of timers that were changed since.</summary>
+    /// <summary>Returns when the next timer is due, after discarding the stale queue entries of rescheduled or disposed timers.</summary>
     private long? FirstDue()
     {
         for (; _due.TryPeek(out var timer, out var key); _due.Dequeue())

@@ -16,7 +16,9 @@ internal sealed class MemoryConnection(MemoryMember member, ConnectionId id)
     /// <summary>Whether the server or <see cref="Close"/> has closed the connection. Data received before can still be read.</summary>
     public bool IsClosed { get; private set; }
 
-    /// <summary>Sends bytes as on a socket: any number of frames, each preceded by its length, split anywhere.</summary>
+    /// <summary>
+    /// Sends part of the client's byte stream of length-prefixed frames. As on a socket, the bytes need not end at a frame boundary.
+    /// </summary>
     public void Send(ReadOnlySpan<byte> bytes) => member.Receive(this, bytes.ToArray());
 
     /// <summary>Takes the next bytes from the server, one or more complete frames, if there are any.</summary>

@@ -232,7 +232,7 @@ public sealed class MemoryEnsemble : IDisposable
             _frames.Enqueue((from, to, frame.ToArray()));
     }
 
-    /// <summary>Links a started member with all members that it can reach.</summary>
+    /// <summary>Opens peer connections between the given member and every running member that is not partitioned from it.</summary>
     internal void Link(MemoryMember member)
     {
         foreach (var other in _members)
@@ -322,7 +322,7 @@ public sealed class MemoryEnsemble : IDisposable
             {
                 var (from, to, frame) = _frames.Dequeue();
                 FrameArrives?.Invoke(from, to, frame);
-                if (to.Value <= _members.Count)   // an added member may not have joined yet
+                if (to.Value <= _members.Count)   // A reconfiguration can add a member that Join has not started yet. Drop frames to it.
                     Member(to.Value).Deliver(InputKind.PeerFrame, from.Value, frame);
             }
         }

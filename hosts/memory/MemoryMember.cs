@@ -72,7 +72,7 @@ public sealed class MemoryMember
     /// <summary>Gets a value indicating whether the member is paused.</summary>
     public bool IsPaused { get; private set; }
 
-    /// <summary>Whether requests are waiting for a disk that hangs.</summary>
+    /// <summary>Whether any disk requests are blocked because <c>HangDisk</c> was called.</summary>
     internal bool DiskIsAsked => _ensemble.Settled(() => _heldDiskRequests.Count > 0);
 
     internal MemoryDisk Disk { get; }
@@ -230,7 +230,9 @@ public sealed class MemoryMember
         _driver.EndBatch();
     }
 
-    /// <summary>Passes the complete frames to the scheduler, and keeps the rest.</summary>
+    /// <summary>
+    /// Splits the received bytes into frames for the scheduler, and buffers any trailing partial frame until more bytes arrive.
+    /// </summary>
     private void Split(ServerEnd connection, byte[] received)
     {
         ReadOnlySpan<byte> rest = (byte[])[.. connection.Incomplete, .. received];
@@ -263,7 +265,8 @@ public sealed class MemoryMember
     }
 
     /// <summary>
-    /// The kernel's ports: replies and frames go to queues, and disk requests complete immediately, with their results queued as inputs.
+    /// The in-memory implementation of the kernel's I/O interfaces. Client replies and peer frames are queued. Disk requests execute
+    /// immediately, and their results are queued as kernel inputs.
     /// </summary>
     private readonly struct Ports(MemoryMember member) : IPorts, IClientPorts
     {

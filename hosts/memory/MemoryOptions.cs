@@ -15,10 +15,10 @@ public sealed record MemoryOptions
     /// <summary>Gets or initializes the clock.</summary>
     public MemoryTime Time { get; init; } = MemoryTime.Real;
 
-    /// <summary>The disk. The default is empty; to restart a server, use its disk.</summary>
+    /// <summary>The first member's disk, which is empty by default. Pass a previous server's disk to restart from its data.</summary>
     internal MemoryDisk Disk { get; init; } = new();
 
-    /// <summary>The disks of several members, by id. Missing ones are empty.</summary>
+    /// <summary>The members' disks, in server id order. Members beyond the end of this list start with an empty disk.</summary>
     internal IReadOnlyList<MemoryDisk> Disks { get; init; } = [];
 
     /// <summary>Receives the trace of the server.</summary>

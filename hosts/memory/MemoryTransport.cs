@@ -37,7 +37,7 @@ public sealed class MemoryTransport : ClientTransport
         }
     }
 
-    /// <summary>Whether a connection has lost messages and is not restored yet.</summary>
+    /// <summary>Whether any connection dropped messages during a partition and has not been closed yet.</summary>
     internal bool HasLost
     {
         get
@@ -106,7 +106,7 @@ public sealed class MemoryTransport : ClientTransport
 
         public bool HasLost => _hasLost;
 
-        /// <summary>Whether nothing can happen on the connection before the time advances.</summary>
+        /// <summary>Whether this connection has no pending work, so that it is safe to advance the manual clock.</summary>
         public bool IsIdle => !_isClosing && ((_waitsForHeal && transport.IsCut) || (_isOpen && _connection!.Delivered == _processed));
 
         public async Task Run()
@@ -141,7 +141,10 @@ public sealed class MemoryTransport : ClientTransport
             Close();
         }
 
-        /// <summary>Transfers frames until the connection ends. Returns the reason; null if the owner has closed it.</summary>
+        /// <summary>
+        /// Connects, and passes received frames to the client until the connection closes. Returns why it closed, or null if the client
+        /// closed it.
+        /// </summary>
         private async Task<string?> TransferFrames()
         {
             if (member is null || member.IsDown)

@@ -15,10 +15,14 @@ internal static class CommandLines
     /// <summary>Disables response files. By default the parser replaces any @word with a file's content, even in znode data.</summary>
     public static ParserConfiguration Literal { get; } = new() { ResponseFileTokenReplacer = null };
 
-    /// <summary>Runs the command line of this process, unless .NET has corrupted one of its arguments. Returns the exit code.</summary>
+    /// <summary>
+    /// Runs this process's command line and returns the exit code. Rejects arguments that are not valid UTF-8, because .NET has already
+    /// replaced their invalid bytes.
+    /// </summary>
     public static async Task<int> Run(ParseResult parsed, string[] arguments)
     {
-        // The arguments of a job's program are passed on byte for byte, so they need not be UTF-8.
+        // Skip the arguments of the child program that lock, elect or register runs. They are passed on byte for byte, so they need not be
+        // UTF-8.
         var ofProgram = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .Where(static result => result.Argument.Name == JobOptions.ProgramName).Sum(static result => result.Tokens.Count);
         return InputText.FindCorrupt(arguments, arguments.Length - ofProgram) is { } index
@@ -31,7 +35,8 @@ internal static class CommandLines
     {
         if (parsed.Action is ParseErrorAction mistake && parsed.Tokens.Count > 0)
         {
-            // The help would hide the error. The parser's suggestions go to standard output, and are made even for paths.
+            // Print only the parse error, which the full help text would bury. Also disable the parser's typo suggestions, because they go
+            // to standard output and are offered even for paths.
             mistake.ShowHelp = false;
             mistake.ShowTypoCorrections = false;
         }
@@ -67,7 +72,8 @@ internal static class CommandLines
         }
         catch (Exception e)
         {
-            // A forged file has correct checksums, so it can break any assumption of the code that loads it.
+            // An unexpected exception is not necessarily a bug: a crafted input file with valid checksums can make its loader throw
+            // anything. So report the failure instead of crashing.
             if (Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL") == "debug")
                 Console.Error.WriteLines($"quorate: {e}".ReplaceLineEndings("\n  "));
             else
@@ -85,7 +91,9 @@ internal static class CommandLines
         return code;
     }
 
-    /// <summary>Returns the message of an exception without names of the .NET API, which mean nothing to an operator.</summary>
+    /// <summary>
+    /// Returns the exception's message for an operator: .NET API names are removed, or replaced with their command-line equivalents.
+    /// </summary>
     public static string Reason(this Exception e) => e.Message
         .Replace($" (Parameter '{(e as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal)
         .Replace("(UseTls, Credential)", "(--tls, QUORATE_AUTH)", StringComparison.Ordinal)
@@ -98,7 +106,8 @@ internal static class CommandLines
         .Replace("(QuorateOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns a command's exit code for errors. simulate and chaos reserve 1 for findings, and jobs pass on their program's code.
+    /// Returns the exit code for an error in quorate itself. Some commands cannot use the usual one: <c>simulate</c> and <c>chaos</c> exit
+    /// with 1 when they find a bug, and <c>lock</c>, <c>elect</c> and <c>register</c> return their child program's exit code.
     /// </summary>
     private static int FailureOf(ParseResult parsed, int usual) => parsed.CommandResult.Command.Name switch
     {

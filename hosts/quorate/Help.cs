@@ -4,10 +4,10 @@ using Quorate.Cli.Shell;
 
 namespace Quorate.Cli;
 
-/// <summary>quorate help and --help: the list of the commands, or the details of one command.</summary>
+/// <summary>Implements <c>quorate help</c> and <c>--help</c>, which list all commands or describe one.</summary>
 /// <param name="groups">All commands.</param>
-/// <param name="znodes">The commands that the help of quorate shell lists.</param>
-/// <param name="details">The help of the parser, which describes a single command.</param>
+/// <param name="znodes">The znode commands, which help lists inside <c>quorate shell</c>.</param>
+/// <param name="details">The parser's built-in help action, which describes a single command.</param>
 internal sealed class Help(VerbGroup[] groups, VerbGroup znodes, HelpAction details) : SynchronousCommandLineAction
 {
     public const string Name = "help";

@@ -3,13 +3,17 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli;
 
-/// <summary>The detection of arguments and lines in which .NET has replaced bytes that it cannot decode.</summary>
+/// <summary>
+/// Detects command-line arguments and input lines that .NET silently altered because they contain bytes that it cannot decode.
+/// </summary>
 /// <remarks>A command must not store such text, or use it as a password or a file name.</remarks>
 internal static class InputText
 {
     public const string Advice = "Convert the text to UTF-8, for example with iconv. To store binary data in a znode, use --file.";
 
-    /// <summary>What .NET puts in the place of such bytes. Correct text can contain this character too.</summary>
+    /// <summary>
+    /// The character that .NET substitutes for undecodable bytes. Valid input can also contain it, so it does not prove corruption.
+    /// </summary>
     public const char Replacement = '\ufffd';
 
     /// <summary>Replaces undecodable bytes in standard input. It is a Unicode noncharacter, so valid text never contains it.</summary>
@@ -26,7 +30,9 @@ internal static class InputText
         return null;
     }
 
-    /// <summary>Prepares the standard input for <see cref="IsCorrupt"/>. Call it before the first read.</summary>
+    /// <summary>
+    /// Makes standard input decode invalid bytes to a marker that <see cref="IsCorrupt"/> detects. Call this before the first read.
+    /// </summary>
     public static void MarkCorruption()
     {
         if (OperatingSystem.IsWindows())
@@ -35,12 +41,12 @@ internal static class InputText
             Console.InputEncoding.CodePage, EncoderFallback.ReplacementFallback, new DecoderReplacementFallback(Mark));
     }
 
-    /// <summary>Returns whether a word from the standard input had bytes that its encoding does not allow.</summary>
+    /// <summary>Returns whether the given word from standard input contained bytes that could not be decoded.</summary>
     public static bool IsCorrupt(string word) => word.Contains(Mark, StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns whether an argument's U+FFFD was in the original input. Windows passes arguments without decoding, and Linux has the raw
-    /// bytes in /proc. Other systems cannot tell, so the result is false.
+    /// Returns whether the user really passed the U+FFFD in an argument, as opposed to .NET substituting it for invalid bytes. Windows
+    /// never substitutes, and on Linux /proc has the raw bytes. On other systems there is no way to tell, so the result is false.
     /// </summary>
     private static bool IsIntact(string[] arguments, int index) => OperatingSystem.IsWindows()
         || (File.Exists("/proc/self/cmdline") && Utf8.IsValid(Encoding.Latin1.GetBytes(UnixProcess.RawArguments(arguments)[index])));

@@ -2,7 +2,9 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli;
 
-/// <summary>Handles Ctrl-C and other signals. The command ends soon and prints its results so far, instead of being killed.</summary>
+/// <summary>
+/// Turns SIGINT (Ctrl-C), SIGTERM and SIGHUP into a cancellation, so that a command can stop gracefully and print its partial results.
+/// </summary>
 internal sealed class InterruptSignal : IDisposable
 {
     /// <summary>Added to the number of the signal to form the exit code, as shells do.</summary>
@@ -21,12 +23,12 @@ internal sealed class InterruptSignal : IDisposable
         Await(PosixSignal.SIGTERM, 15);
     }
 
-    /// <summary>The number of the latest signal that has asked a command of this process to end; 0 if none has.</summary>
+    /// <summary>The signal number that most recently interrupted a command in this process, or 0 if there was none.</summary>
     public static int Latest { get; set; }
 
     public CancellationToken Token => _source.Token;
 
-    /// <summary>The exit code of the program; null if it was not interrupted.</summary>
+    /// <summary>The exit code for an interrupted command, which is 128 plus the signal number; null if no signal has arrived.</summary>
     public int? ExitCode
     {
         get
@@ -63,7 +65,7 @@ internal sealed class InterruptSignal : IDisposable
     private void Await(PosixSignal signal, int number) =>
         _signals.Add(PosixSignalRegistration.Create(signal, context => Take(context, number)));
 
-    // If the signal goes to the whole process group, it can arrive more than once. Only the first one counts.
+    // A signal sent to the whole process group can arrive more than once. Only the first signal cancels the token and sets the exit code.
     private void Take(PosixSignalContext context, int number)
     {
         context.Cancel = true;

@@ -8,13 +8,15 @@ internal static class ReportRows
     /// <summary>Prints a chown hint if a new data directory is owned by root, because a server rarely runs as root.</summary>
     public static void WriteOwner(string folder)
     {
-        // Without CAP_CHOWN, the new files stay owned by root even in another user's directory.
+        // Check the superblock too: if root lacks CAP_CHOWN, the new files stay owned by root even when the directory belongs to another
+        // user.
         if ((FileStatus.Of(folder)?.Owner == 0 || FileStatus.Of(Path.Combine(folder, "superblock"))?.Owner == 0)
             && !FolderAccess.IsOfGroup(folder))
             Write("owner", $"root; if the server runs as another user: chown -R USER {FolderAccess.QuotedTree(folder)}"
                 + CommandToOpen(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))));
 
-        // Missing parents were created with the same private mode, so they need chmod. They are recognized by having a single entry.
+        // Parent directories that were created along with the data directory are also private to root, so the hint adds a chmod for each. A
+        // parent with a single entry is assumed to be one of those.
         static string CommandToOpen(string? above) =>
             above is not null && FileStatus.Of(above) is { Owner: 0, Mode: var mode } && !mode.HasFlag(UnixFileMode.OtherExecute)
             && Directory.EnumerateFileSystemEntries(above).Take(2).Count() == 1

@@ -1,18 +1,22 @@
 namespace Quorate.Cli;
 
-/// <summary>The standard output and error streams. All text that a command writes to <see cref="Console"/> is escaped.</summary>
-/// <remarks>WriteLine writes exactly one line, so that a name or a message cannot forge another. Write keeps line breaks.</remarks>
+/// <summary>Manages the standard streams. Control characters in all text written to <see cref="Console"/> are escaped.</summary>
+/// <remarks>WriteLine also escapes line breaks, so that untrusted text cannot inject extra output lines. Write keeps line breaks.</remarks>
 internal static class Terminal
 {
     /// <summary>The error message for a failed write to standard output; null if no write has failed.</summary>
     public static string? Failure { get; private set; }
 
-    /// <summary>Opens /dev/null on closed standard descriptors. Otherwise the next file or socket would receive their output.</summary>
+    /// <summary>
+    /// Opens /dev/null on any of the descriptors 0 to 2 that is closed. Otherwise the next file or socket would reuse that descriptor and
+    /// receive console output.
+    /// </summary>
     public static void ReserveStreams()
     {
         while (File.Exists("/dev/null"))
         {
-            using var filler = File.OpenHandle("/dev/null");   // for reading, so that a write still fails
+            // Open it read-only, so that writing to a closed standard stream still fails.
+            using var filler = File.OpenHandle("/dev/null");
             if (filler.DangerousGetHandle() > 2)
                 return;
             filler.SetHandleAsInvalid();
@@ -20,7 +24,8 @@ internal static class Terminal
     }
 
     /// <summary>
-    /// Opens a file, or standard input for null. Avoids reopening /dev/stdin, which fails for a socket or another user's pipe.
+    /// Opens the given file, or standard input if the path is null. For /dev/stdin it uses the inherited descriptor, because opening that
+    /// path fails if standard input is a socket or another user's pipe.
     /// </summary>
     public static Stream OpenInput(string? path)
     {
@@ -30,7 +35,10 @@ internal static class Terminal
         return Console.OpenStandardInput();
     }
 
-    /// <summary>Clears O_NONBLOCK, which programs such as Node.js leave on a pipe. .NET would report EAGAIN as a file in use.</summary>
+    /// <summary>
+    /// Clears O_NONBLOCK, which programs such as Node.js leave set on a pipe. Otherwise I/O can fail with EAGAIN, which .NET misreports as
+    /// "file in use".
+    /// </summary>
     public static void Block(int descriptor)
     {
         const int GetFlags = 3, SetFlags = 4, NonBlocking = 0x800;
@@ -38,7 +46,10 @@ internal static class Terminal
             _ = Jobs.UnixProcess.Control(descriptor, SetFlags, flags & ~NonBlocking);
     }
 
-    /// <summary>Whether a path such as /dev/fd/5 names a descriptor that the caller did not pass. Inherited ones lack FD_CLOEXEC.</summary>
+    /// <summary>
+    /// Whether a path such as /dev/fd/5 names a descriptor that was not inherited from the parent process. Such a descriptor is either
+    /// closed or has FD_CLOEXEC set.
+    /// </summary>
     public static bool IsNotInherited(string path) => OperatingSystem.IsLinux()
         && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor)
         && Jobs.UnixProcess.Control(descriptor, 1, 0) != 0;   // F_GETFD
@@ -54,7 +65,10 @@ internal static class Terminal
         Console.SetError(new EscapingWriter(WriterOf(Console.OpenStandardError()), failed: null));
     }
 
-    /// <summary>Lets a library draw on the standard output until the result is disposed. The caller escapes what it shows.</summary>
+    /// <summary>
+    /// Turns off escaping on standard output until the result is disposed, so that a terminal UI library can emit control sequences. The
+    /// caller must escape untrusted text itself.
+    /// </summary>
     public static IDisposable Unescaped()
     {
         var scope = new Scope(Console.Out);
@@ -72,7 +86,9 @@ internal static class Terminal
         public void Dispose() => Console.SetOut(escaping);
     }
 
-    /// <summary>A writer that never throws: a report that cannot be printed must not interrupt the work.</summary>
+    /// <summary>
+    /// Escapes control characters, and swallows write errors so that broken output does not abort the command's actual work.
+    /// </summary>
     private sealed class EscapingWriter(TextWriter output, Action<Exception>? failed) : TextWriter
     {
         public override Encoding Encoding => output.Encoding;
@@ -93,7 +109,8 @@ internal static class Terminal
             {
                 output.Write(text);
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // ulimit -f
+            // .NET throws ArgumentOutOfRangeException when a write exceeds the file size limit (ulimit -f).
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)
             {
                 failed?.Invoke(e);
             }

@@ -3,7 +3,9 @@ namespace Quorate.Cli;
 /// <summary>The error messages for unknown commands and misspelled options.</summary>
 internal static class UnknownWords
 {
-    /// <summary>A shorter word is one typo away from too many names.</summary>
+    /// <summary>
+    /// Words shorter than this get no "did you mean" suggestion, because they are within one typo of too many command and option names.
+    /// </summary>
     private const int SuggestedLengthMin = 3;
 
     private static string HelpCommand => SessionOptions.Shared is null ? $"quorate {Help.Name}" : Help.Name;
@@ -13,7 +15,8 @@ internal static class UnknownWords
     {
         if (parsed.UnmatchedTokens is not [var word, ..])
             return null;
-        // The parser skips an unknown word, so its own result can be a command that comes after this word.
+        // Find the command that precedes the unknown word. parsed.CommandResult is not reliable here: the parser skips unknown words, so it
+        // may have matched a subcommand later on the line.
         var command = parsed.RootCommandResult.Command;
         foreach (var token in parsed.Tokens.TakeWhile(token => token.Value != word))
             command = command.Subcommands.FirstOrDefault(verb => verb.Name == token.Value) ?? command;
@@ -42,7 +45,7 @@ internal static class UnknownWords
         if (word.Length < SuggestedLengthMin)
             return null;
         var lower = word.ToLowerInvariant();
-        // A different first letter usually makes a different word: stop does not mean top.
+        // Require the same first letter, because otherwise the word is rarely a typo. For example, "stop" should not suggest "top".
         return symbols.Where(symbol => !symbol.Hidden && symbol.Name != word).Select(static symbol => symbol.Name)
             .FirstOrDefault(name => name[0] == lower[0] && Spelling.IsTypo(name, lower));
     }

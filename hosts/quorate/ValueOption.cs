@@ -1,9 +1,11 @@
 namespace Quorate.Cli;
 
-/// <summary>Creates options.</summary>
+/// <summary>Factory methods for command-line options.</summary>
 internal static class ValueOption
 {
-    /// <summary>Creates an option that the help shows as its name, the name of its value, and the description.</summary>
+    /// <summary>
+    /// Creates an option that takes a value. <paramref name="valueName"/> is the value's placeholder in the help text, such as FILE.
+    /// </summary>
     public static Option<T> Of<T>(string name, string valueName, string description, Func<T>? byDefault = null) =>
         new(name) { HelpName = valueName, Description = description, DefaultValueFactory = byDefault is null ? null : _ => byDefault() };
 
@@ -16,7 +18,7 @@ internal static class ValueOption
     public static Option<string?> Journal() =>
         Of<string?>("--dataLogDir", "DIR", "The journal directory, if it is separate from the data directory and the command reads it.");
 
-    /// <summary>Creates the option --wait, for up to a day.</summary>
+    /// <summary>Creates the --wait option, which accepts from <paramref name="least"/> seconds up to one day.</summary>
     public static Option<int> Wait(string description, int byDefault, int least)
     {
         var wait = Of("--wait", "SECONDS", description, () => byDefault);

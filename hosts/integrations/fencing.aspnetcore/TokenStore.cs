@@ -4,7 +4,7 @@ using System.Threading.RateLimiting;
 
 namespace Quorate;
 
-/// <summary>The highest tokens of a web service, in a database that all its instances share.</summary>
+/// <summary>Stores the highest fencing token of each resource in a database that all instances of a web service share.</summary>
 /// <remarks>
 /// Invariant: when a request begins to run, its token is durable and the highest of its resource, and no other request of the resource
 /// runs on an instance that is still connected to the database.
@@ -12,7 +12,8 @@ namespace Quorate;
 internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnection) : ITokenStore, IDisposable
 {
     /// <summary>
-    /// Separates these rows from the rows that endpoint code guards itself, which would otherwise deadlock with its own request.
+    /// Keeps this store's rows in the fence table apart from those that an endpoint's own SQL transactions guard. The store locks its row
+    /// for the whole request, so an endpoint that guarded the same row would deadlock.
     /// </summary>
     private const string RowPrefix = "http:";
 
@@ -26,7 +27,8 @@ internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnec
 
     public async Task RunAsync(string resource, long token, Func<Task> request, CancellationToken cancellationToken)
     {
-        // Requests wait here without a connection. SQLite locks the whole file, and its driver blocks a thread while it waits.
+        // Queue requests in memory, so that waiting ones hold no database connection. With SQLite all resources share one queue, because
+        // SQLite locks the whole file, and its driver blocks a thread while it waits for that lock.
         using var turn = await _waiting.AcquireAsync(fence == SqlFence.Sqlite ? "" : resource, 1, cancellationToken);
         await using var connection = createConnection();
         await OpenAsync(connection, cancellationToken);
@@ -51,7 +53,7 @@ internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnec
         await connection.OpenAsync(cancellationToken);
         if (fence == SqlFence.Sqlite)
         {
-            // With SQLite's default, a power failure can undo the last commit.
+            // With SQLite's default synchronous setting, a power failure can undo the last commit, which would lose a recorded token.
             await using var command = connection.CreateCommand();
             command.CommandText = "PRAGMA synchronous = EXTRA;";
             await command.ExecuteNonQueryAsync(cancellationToken);

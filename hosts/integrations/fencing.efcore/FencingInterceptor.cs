@@ -42,7 +42,7 @@ public sealed class FencingInterceptor(SqlFence fence) : IDbCommandInterceptor, 
         return result;
     }
 
-    // Each command is guarded, and not each transaction: a rollback to a savepoint can undo an earlier guard.
+    // Check the fencing token before every command, not once per transaction, because a rollback to a savepoint can undo an earlier check.
     private T Guard<T>(CommandEventData executing, T result)
     {
         if (TokenFor(executing) is { } token)

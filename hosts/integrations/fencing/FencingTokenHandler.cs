@@ -23,7 +23,7 @@ public sealed class FencingTokenHandler : DelegatingHandler
     private static HttpRequestMessage WithToken(HttpRequestMessage request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        // A retry policy passes the same request several times.
+        // The header may already be set, because a retry policy sends the same request object through this handler again.
         if (FencingScope.Token is { } token && !request.Headers.Contains(FencingHeaders.Token))
             request.Headers.Add(FencingHeaders.Token, FencingHeaders.Format(token));
         return request;

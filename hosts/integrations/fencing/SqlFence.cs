@@ -16,7 +16,8 @@ public sealed class SqlFence
 
     private SqlFence(string createTable, string guard) => (CreateTableSql, GuardSql) = (createTable, guard);
 
-    // IF NOT EXISTS alone fails if two sessions run it concurrently, or if the user may not create tables.
+    // The script checks for the table and takes an advisory lock, because CREATE TABLE IF NOT EXISTS alone fails if two sessions run it
+    // concurrently, or if the user may not create tables.
     private SqlFence(int idleMilliseconds) => (_isPostgreSql, CreateTableSql, GuardSql) = (
         true,
         """
@@ -42,7 +43,8 @@ public sealed class SqlFence
     public static SqlFence PostgreSql { get; } = new(idleMilliseconds: 10_000);
 
     /// <summary>Gets the guard for SQL Server 2012 or later. Its syntax is tested, but it has not been run against SQL Server.</summary>
-    // Error 2714: another session has just created the table. Without HOLDLOCK, two sessions can both decide to insert the row.
+    // Error 2714 is ignored, because it means that another session has just created the table. MERGE needs HOLDLOCK, or two sessions could
+    // both decide to insert the same row.
     public static SqlFence SqlServer { get; } = new(
         """
         BEGIN TRY
@@ -138,7 +140,8 @@ public sealed class SqlFence
     {
         ArgumentNullException.ThrowIfNull(transaction);
         ArgumentException.ThrowIfNullOrEmpty(resource);
-        // Npgsql keeps the connection of an ended transaction, and would run the guard outside of it. This property throws in that case.
+        // Reading IsolationLevel makes Npgsql throw if the transaction has completed. The null check below is not enough: Npgsql still
+        // returns the connection, so the guard would run outside the transaction.
         _ = transaction.IsolationLevel;
         var command = transaction.Connection?.CreateCommand()
             ?? throw new InvalidOperationException($"Cannot guard '{resource}': the transaction has ended. Begin a new transaction.");

@@ -79,7 +79,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
 
     public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId, default);
 
-    /// <summary>Reads the rows of a single version of the table: the version is the same before and after the reads.</summary>
+    /// <summary>Reads a consistent snapshot of the rows, by retrying until the table's znode is unchanged across the reads.</summary>
     private async Task<MembershipTableData> Read(QuorateSession session, SiloAddress? only, CancellationToken cancel)
     {
         // Sync first, because this client's server may not yet have applied a change that another silo has announced.
@@ -183,6 +183,6 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
 
     private static string EtagOf(Stat stat) => stat.Version.ToString(CultureInfo.InvariantCulture);
 
-    // No sign is allowed, because -1 would match any version.
+    // Rejects negative etags, because the znode version -1 matches any version and would bypass the concurrency check.
     private static int VersionOf(string etag) => int.Parse(etag, NumberStyles.None, CultureInfo.InvariantCulture);
 }

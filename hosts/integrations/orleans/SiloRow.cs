@@ -18,7 +18,8 @@ internal sealed record SiloRow(
         Json);
 
     /// <summary>
-    /// Decodes a row. Another silo may have written it with an old heartbeat, so the later of the two timestamps is used.
+    /// Decodes a membership row. Its <c>IAmAliveTime</c> is the later of the row's own timestamp and the given heartbeat, because another
+    /// silo may have rewritten the row with a stale timestamp.
     /// </summary>
     public static MembershipEntry Decode(byte[] data, DateTime heartbeat)
     {

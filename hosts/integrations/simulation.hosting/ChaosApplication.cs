@@ -15,7 +15,7 @@ public sealed class ChaosApplication
 
     internal Action<IServiceCollection>? Overrides { get; private set; }
 
-    /// <summary>Runs in the process when its host is built, before <c>Main</c> goes on.</summary>
+    /// <summary>A callback that runs in the simulated process once its generic host is built, before <c>Main</c> continues.</summary>
     internal Action<IServiceProvider>? HostBuilt { get; set; }
 
     /// <summary>The assembly of <c>Main</c>; null if the test supplied a delegate instead.</summary>
@@ -26,7 +26,9 @@ public sealed class ChaosApplication
         Assembly?.GetReferencedAssemblies().Any(static library => library.Name is "Microsoft.AspNetCore" or "Microsoft.Extensions.Hosting")
         ?? false;
 
-    /// <summary>How many processes in a row have failed soon after their start, outside of a storm.</summary>
+    /// <summary>
+    /// The number of consecutive times that the application failed soon after starting, while no faults were being injected.
+    /// </summary>
     internal int FailedStarts { get; set; }
 
     /// <summary>

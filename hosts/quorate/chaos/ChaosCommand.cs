@@ -2,7 +2,10 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>quorate chaos: runs instances of any ZooKeeper program behind relays, with one fault in each run.</summary>
+/// <summary>
+/// Implements <c>quorate chaos</c>, which tests any ZooKeeper client program. It connects several instances of the program through
+/// fault-injecting TCP proxies (relays), and injects one fault per run.
+/// </summary>
 internal sealed class ChaosCommand
 {
     public const string Name = "chaos";
@@ -116,7 +119,8 @@ internal sealed class ChaosCommand
         }
         catch (StartRefusedException e)
         {
-            Console.Error.WriteLines($"quorate: {e.Message}");   // keeps the line breaks of the quoted program output
+            // The message can quote several lines of program output, whose line breaks WriteLine would escape.
+            Console.Error.WriteLines($"quorate: {e.Message}");
             return ChaosExit.Refused;
         }
     }

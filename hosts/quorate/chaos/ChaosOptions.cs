@@ -1,9 +1,11 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The command line of quorate chaos.</summary>
-/// <param name="Program">The program and its arguments, raw, with their placeholders.</param>
+/// <summary>The parsed options of <c>quorate chaos</c>.</summary>
+/// <param name="Program">
+/// The program under test and its arguments, as undecoded bytes, before placeholders such as {server} are expanded.
+/// </param>
 /// <param name="Instances">How many instances each run has.</param>
-/// <param name="SessionTimeout">The timeout that the relay asks for, for each session.</param>
+/// <param name="SessionTimeout">The session timeout that the relay substitutes into every connect request.</param>
 /// <param name="Acts">Matches a line that only the leader or lock holder prints. Each such line is called an act.</param>
 /// <param name="Ready">Matches the line that an instance prints once it has started.</param>
 /// <param name="Only">The one plan to run; null for all.</param>
@@ -14,7 +16,10 @@ internal sealed partial record ChaosOptions(
 {
     public const int TimeoutSecondsMin = 1, TimeoutSecondsMax = 120, InstancesMax = 9, JobsMax = 100;
 
-    /// <summary>The chroots on the command line, as in {server}/app. Most libraries need them to exist.</summary>
+    /// <summary>
+    /// The chroot paths in the program's arguments, such as /app in {server}/app. They are created in advance, because most client
+    /// libraries require the chroot to exist.
+    /// </summary>
     public IEnumerable<string> Chroots =>
         Program.SelectMany(static word => ChrootSyntax().Matches(word)).Select(static match => match.Value);
 

@@ -7,14 +7,19 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
 {
     private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(3), ActsLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a stage is observed at most, to learn how often the program takes a lock.</summary>
+    /// <summary>
+    /// <c>QueueLimit</c> caps how long each stage of the run is observed to measure how often the program queues for a lock.
+    /// <c>QueueInterval</c> is the polling interval.
+    /// </summary>
     private static readonly TimeSpan QueueLimit = TimeSpan.FromSeconds(13), QueueInterval = TimeSpan.FromSeconds(1);
 
     private readonly List<IReadOnlyList<Sample>> _stages = [];
 
     private RunLog Log => run.Log;
 
-    /// <summary>Returns the record of the run; null if the run was disturbed.</summary>
+    /// <summary>
+    /// Performs the fault-free run and returns its observations, or null if something unplanned, such as a stall, invalidated the run.
+    /// </summary>
     /// <exception cref="StartRefusedException">The program cannot be tested with these options.</exception>
     public async Task<CleanRun?> Perform(CancellationToken cancel)
     {
@@ -67,7 +72,8 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
         await UntilUnlessFailed(() => Log.Now >= first.At + ObservationTime, ObservationTime);
         bool HasActed() => Log.Events.Count(each => each is RunEvent.Acted && each.At >= first.At) >= CleanRun.ActsNeeded;
         var lacksActs = run.Options.Acts is not null && !await UntilUnlessFailed(HasActed, ActsLimit);
-        // Acts are required only in the first two stages. With more instances stopped, the program may lack its own quorum.
+        // Require output that matches --acts only while at most one instance has been stopped. With more stopped, a program that needs a
+        // quorum of its own instances may correctly do nothing.
         if (lacksActs && _stages.Count <= 1)
             throw new StartRefusedException($"{WhyNoActs()} {run.Remaining[0].Output}");
         await run.NextSample();

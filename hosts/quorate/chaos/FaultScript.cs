@@ -1,19 +1,29 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The script of a run with one fault. After the fault, and after each handover, the program must become normal again.</summary>
+/// <summary>
+/// Drives a run that injects one fault. The program must return to its fault-free behavior after the fault, and again each time the lock
+/// holder is killed so that another instance takes over.
+/// </summary>
 internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
 {
-    /// <summary>The length of an outage in session timeouts. Libraries give their session up after one timeout, or after 4/3.</summary>
+    /// <summary>
+    /// The length of an outage, in session timeouts. It is long enough for client libraries to consider their session lost, which they do
+    /// after 1 or 4/3 timeouts.
+    /// </summary>
     private const double OutageTimeouts = 1.75;
 
     /// <summary>
-    /// How many session timeouts to wait for an expiry. ZooKeeper is up to one tick late, by default at most half a timeout.
+    /// How many session timeouts to wait for a session to expire. ZooKeeper expires sessions up to one tickTime late, which by default is
+    /// at most half a timeout.
     /// </summary>
     private const int ExpiryTimeouts = 2;
 
     private const int PatienceTimeouts = 5, PatienceWindows = 4, PatienceCycles = 6;
 
-    /// <summary>Two rewrites are needed to catch a program that re-registers its watch only once.</summary>
+    /// <summary>
+    /// How many times watched znodes are rewritten to fire their watches. It takes two to catch a program that re-registers its watch only
+    /// once.
+    /// </summary>
     private const int Rewrites = 2;
 
     private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1), PatienceMin = TimeSpan.FromSeconds(15);
@@ -25,7 +35,9 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
 
     private RunLog Log => run.Log;
 
-    /// <summary>An interval long enough for the holder to act, and for a busy queue to advance.</summary>
+    /// <summary>
+    /// An interval long enough for the lock holder to print a line that matches --acts, and for a contended lock to change hands.
+    /// </summary>
     private TimeSpan Window => Longest(WindowMin, baseline.LongestPause * 2);
 
     /// <summary>How long the program may take to recover.</summary>
@@ -40,7 +52,8 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         run.FaultAt = FaultAt;
         await run.Perform(Script, cancel);
         var findings = Log.Overlap is { } overlap ? [overlap] : _findings;
-        // Summarizing many events is slow, so do it off the scheduler that all runs' relays share.
+        // Building the failure timeline is slow, so use the thread pool. On the current exclusive scheduler, it would stall the relays of
+        // all runs.
         var story = findings.Count > 0 ? await Task.Run(() => Story.Tell(Log.Events), cancel) : [];
         var output = run.Instances.Select(static instance => new InstanceOutput(instance.Number, instance.LastLines));
         return new(findings, story, _hasFault, Log.Disturbance)
@@ -118,7 +131,8 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             await InjectAtRest();
         if (!_hasFault)
             return false;
-        // Wait for abandoned sessions to expire, because an expiry can still make another instance the holder.
+        // Wait for the sessions that the program abandoned to expire, because deleting their ephemerals can still pass the lock to another
+        // instance.
         await run.NextSample();
         await run.Until(() => run.Samples[^1].Ephemerals.All(static each => each.IsConnected), run.Timeout * ExpiryTimeouts);
         await run.Until(() => Log.Connected.IsSupersetOf(Numbers(run.Remaining)), Run.StartLimit);
@@ -132,7 +146,8 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             await Outage();
             return;
         }
-        // Where the instances take turns, the fault should hit during a turn of the victim.
+        // If the victim held the lock in the fault-free run, wait until its output shows that it holds the lock now. With instances that
+        // take turns, the fault could otherwise hit while the victim is only waiting.
         var since = Log.Now;
         if (baseline.ActsAtFirst(plan.Instance))
             await run.Until(() => Log.LastAct([plan.Instance]) > since, Patience);
@@ -151,7 +166,8 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         if (!await run.Until(() => run.Samples[^1].Ephemerals.All(each => each.Instance != victim.Number), Patience))
             Log.Disturb("a session did not expire");
 
-        // Wait for a successor to act. A stale holder is detected only if it acts after its successor.
+        // Keep the victim cut off until another instance prints an --acts line. The victim can only be caught as a stale lock holder if it
+        // prints such a line after its successor.
         var others = Numbers(run.Remaining.Except([victim]));
         if (run.Options.Acts is not null && others.Count > 0)
             await run.Until(() => Log.LastAct(others) > began + run.Timeout, Patience);
@@ -185,7 +201,10 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             instance.Relay.IsRefusing = false;
     }
 
-    /// <summary>Triggers the data watches. Recovery is not required, because a program may treat the event as a signal to stop.</summary>
+    /// <summary>
+    /// Rewrites watched znodes to fire their data watches, and records the watches that are not set again. This never fails the run,
+    /// because a program may treat the event as a signal to stop.
+    /// </summary>
     private async Task Rewrite()
     {
         if (!await Recovers())
@@ -203,7 +222,10 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         }
     }
 
-    /// <summary>Kills and restarts an instance. Its old sessions survive the startup, as they would with a realistic timeout.</summary>
+    /// <summary>
+    /// Kills and restarts the given instance. Its old sessions are kept alive until it has started again, as they would be with a
+    /// production session timeout.
+    /// </summary>
     private async Task Restart(Instance victim)
     {
         Hit([victim.Number]);
@@ -219,7 +241,8 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
     {
         instance.Start();
         await run.Until(() => Log.Connected.Contains(instance.Number), Run.StartLimit);
-        // A correct program may get ready only when its old session has expired.
+        // Wait for the --ready line only for a limited time: a correct program may not become ready until its old session expires, and
+        // Restart keeps that session alive until this method returns.
         await run.Until(() => !instance.IsWarmingUp, StartTime);
         await run.UntilQuiet();
     }
@@ -233,8 +256,8 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         while (recovery.Verdict is null)
         {
             var sample = await run.NextSample();
-            // The recovery timer restarts while an instance is starting. This is capped, so that one that never gets ready is still
-            // checked.
+            // Restart the recovery timer while an instance is still starting up. Stop doing so after a deadline, so that an instance that
+            // never becomes ready cannot postpone the verdict forever.
             var mayWarmUp = sample.At < began + Patience + StartTime;
             if (mayWarmUp && run.Remaining.Exists(static instance => instance.IsWarmingUp))
                 recovery = new(expected, Window, Patience);

@@ -5,7 +5,9 @@ namespace Quorate.Cli.Chaos;
 /// <summary>A TCP connection that carries ZooKeeper's frames.</summary>
 internal sealed class FrameSocket : IDisposable
 {
-    /// <summary>Low enough to reject a TLS record or a four-letter word whose first bytes are read as a length.</summary>
+    /// <summary>
+    /// The maximum frame size. The first four bytes of a TLS record or four-letter command decode to a larger length, so they are rejected.
+    /// </summary>
     private const int FrameBytesMax = 256 << 20;
 
     private readonly Socket _socket;
@@ -70,7 +72,7 @@ internal sealed class FrameSocket : IDisposable
         await _stream.WriteAsync(bytes, cancel);
     }
 
-    /// <summary>Sends a four-letter word, and passes its answer on.</summary>
+    /// <summary>Sends a four-letter command to the server, and forwards the response to <paramref name="asker"/>.</summary>
     public async Task Ask(byte[] word, FrameSocket asker, CancellationToken cancel)
     {
         await _stream.WriteAsync(word, cancel);

@@ -2,15 +2,20 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>One instance of the program in a run: its processes and its output. It is started again when it exits.</summary>
+/// <summary>
+/// One instance of the program under test. This class owns its processes, captures its output, and restarts it when it exits.
+/// </summary>
 internal sealed class Instance : IAsyncDisposable
 {
-    /// <summary>The pause between an exit and the next start, as under a supervisor.</summary>
+    /// <summary>The delay before an exited program is restarted, imitating a supervisor such as systemd.</summary>
     private static readonly TimeSpan RestartDelay = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan ReapInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Bounds the wait after SIGKILL, which cannot be sent to another user's processes. The guard keeps trying.</summary>
+    /// <summary>
+    /// How long to wait for the program's processes to die. The wait is bounded because SIGKILL fails for processes that run as another
+    /// user. The guard process keeps retrying afterwards.
+    /// </summary>
     private static readonly TimeSpan KillLimit = TimeSpan.FromSeconds(30);
 
     private readonly ChaosOptions _options;
@@ -36,7 +41,7 @@ internal sealed class Instance : IAsyncDisposable
             .Replace("{instance}", $"{number}", StringComparison.Ordinal)
             .Replace("{dir}", UnixProcess.Raw(folder), StringComparison.Ordinal)
             .Replace("{port}", $"{port}", StringComparison.Ordinal));
-        // Python would buffer the lines that it writes into a pipe, as in: python app.py | tee log
+        // Set PYTHONUNBUFFERED, because Python would otherwise delay output that goes through a pipe, as in "python app.py | tee log".
         string[] added = [$"QUORATE_SERVER={relay.Address}", "TERM=dumb", "PYTHONUNBUFFERED=1"];
         _variables = [.. added.Concat(UnixProcess.Variables).DistinctBy(static entry => entry.Split('=')[0])];
     }
@@ -48,16 +53,19 @@ internal sealed class Instance : IAsyncDisposable
     /// <summary>Whether the instance has printed a line matching --ready since it last started.</summary>
     public bool IsReady { get; private set; }
 
-    /// <summary>Whether it has exited, and waits for its restart.</summary>
+    /// <summary>Whether the program has exited and is waiting to be restarted.</summary>
     public bool HasExited => _restartAt is not null;
 
-    /// <summary>Whether --ready is given, and its current or next process has yet to print that line.</summary>
+    /// <summary>
+    /// Whether the instance is still starting: it is waiting to be restarted, or has not yet printed a line that matches --ready. Always
+    /// false without --ready.
+    /// </summary>
     public bool IsWarmingUp => _options.Ready is not null && (!IsReady || HasExited);
 
-    /// <summary>The last lines of all its processes.</summary>
+    /// <summary>The most recent output lines of this instance, across restarts.</summary>
     public List<string> LastLines => _tail.Lines;
 
-    /// <summary>Its last lines, indented, for an error message.</summary>
+    /// <summary>The instance's most recent output, formatted for an error message.</summary>
     public string Output => LastLines.Count == 0
         ? "It produced no output."
         : $"Last output:{string.Concat(LastLines.Select(static line => $"\n  {line}"))}";
@@ -72,7 +80,10 @@ internal sealed class Instance : IAsyncDisposable
         _guard = new(_command, _variables, _terminal.Device);
     }
 
-    /// <summary>Records the program's output so far. Several --acts lines in one call are recorded as a single act.</summary>
+    /// <summary>
+    /// Reads the program's pending output, and matches it against --ready and --acts. Each call logs at most one <c>Acted</c> event, even
+    /// if several lines match.
+    /// </summary>
     public void ReadOutput()
     {
         var began = _log.Now;
@@ -90,7 +101,7 @@ internal sealed class Instance : IAsyncDisposable
             _drainedAt = began;
     }
 
-    /// <summary>Notices an exit, and starts the program again when that is due.</summary>
+    /// <summary>Checks whether the program has exited, and restarts it once the restart delay has passed.</summary>
     public void Supervise()
     {
         if (_isBeingKilled)
@@ -107,7 +118,7 @@ internal sealed class Instance : IAsyncDisposable
         _restartAt = _log.Now + RestartDelay;
     }
 
-    /// <summary>Kills all its processes with SIGKILL, and reads the rest of their output.</summary>
+    /// <summary>Kills all of the instance's processes with SIGKILL, and reads their remaining output.</summary>
     public async Task Kill()
     {
         _restartAt = null;

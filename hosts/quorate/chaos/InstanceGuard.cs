@@ -3,7 +3,10 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>A program's parent process, which kills all descendants when the program exits or the control socket closes.</summary>
+/// <summary>
+/// A helper process that runs the program under test as its child. It kills all its descendants when the program exits or the control
+/// socket closes, so that no process is leaked.
+/// </summary>
 /// <remarks>
 /// The socket also closes when quorate chaos is killed. The guard has its own process group and name, so that Ctrl-C and <c>pkill -9
 /// quorate</c> miss it. It does not call setsid, because Linux may give each session an equal share of CPU time.
@@ -22,10 +25,10 @@ internal sealed class InstanceGuard : IDisposable
     private readonly int _id;
     private readonly SafeFileHandle _socket;
 
-    /// <summary>Starts a guard, which starts the program.</summary>
-    /// <param name="program">The program and its arguments, raw.</param>
-    /// <param name="variables">Its whole environment, raw.</param>
-    /// <param name="terminal">Its standard input, output and error.</param>
+    /// <summary>Starts a guard process, which in turn starts the program under test.</summary>
+    /// <param name="program">The program and its arguments, as undecoded bytes (see <c>UnixProcess.Raw</c>).</param>
+    /// <param name="variables">The program's complete environment, in the same encoding.</param>
+    /// <param name="terminal">The terminal for the program's standard input, output and error.</param>
     public InstanceGuard(string[] program, string[] variables, SafeFileHandle terminal)
     {
         var own = OwnProgram.With(Name);
@@ -76,7 +79,7 @@ internal sealed class InstanceGuard : IDisposable
     /// <summary>Returns whether any thread of the program is runnable or waiting for disk I/O.</summary>
     public bool IsBusy() => ExitCode is null && IsBusy(_id);
 
-    /// <summary>Asks the guard to kill the program.</summary>
+    /// <summary>Closes the control socket, which makes the guard process kill the program.</summary>
     public void Dispose() => _socket.Dispose();
 
     private static bool IsBusy(int process) =>

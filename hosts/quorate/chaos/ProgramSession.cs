@@ -3,9 +3,12 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>A session that the program has opened. The relay knows its password, and can stand in for its client.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Password">Its password.</param>
+/// <summary>
+/// A ZooKeeper session opened by the program under test. The relay captures its password from the handshake, so that the test can keep the
+/// session alive or close it without the program.
+/// </summary>
+/// <param name="Id">The session id.</param>
+/// <param name="Password">The session password.</param>
 /// <param name="Timeout">The timeout that the server has granted.</param>
 internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout)
 {
@@ -14,13 +17,13 @@ internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout
 
     private const int PingXid = -2, PingsPerTimeout = 10;
 
-    /// <summary>Reads a ConnectResponse. Returns null if the server has refused.</summary>
+    /// <summary>Parses a ConnectResponse. Returns null if it is malformed or the server rejected the session.</summary>
     public static ProgramSession? Granted(byte[] response) => ConnectResponseView.TryRead(response, out var answer) && !answer.IsRefused
         ? new(answer.Session.Value, answer.Password.ToArray(), TimeSpan.FromMilliseconds(answer.TimeoutMilliseconds))
         : null;
 
-    /// <summary>Changes the timeout that a ConnectRequest asks for.</summary>
-    /// <returns>Whether the request is for an old session, and the timeout that the program has asked for.</returns>
+    /// <summary>Overwrites the session timeout in the given ConnectRequest frame.</summary>
+    /// <returns>Whether the request resumes an existing session, and the timeout that it originally requested.</returns>
     /// <exception cref="InvalidDataException">The frame is not a ConnectRequest.</exception>
     public static (bool IsResumed, TimeSpan Asked) AskFor(TimeSpan timeout, byte[] request)
     {
@@ -31,7 +34,10 @@ internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout
         return (read.Session != SessionId.None, asked);
     }
 
-    /// <summary>Pings the session until a task completes. Returns false if the session or its connection is lost first.</summary>
+    /// <summary>
+    /// Keeps the session alive with pings until <paramref name="until"/> completes. Returns false if the session or its connection is lost
+    /// first.
+    /// </summary>
     public Task<bool> KeepAlive(IPEndPoint server, Task until, CancellationToken cancel) => Attach(server, async socket =>
     {
         do
@@ -42,7 +48,7 @@ internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout
         while (!until.IsCompleted);
     }, cancel);
 
-    /// <summary>Closes the session, unless it has ended.</summary>
+    /// <summary>Closes the session. Does nothing if it has already expired or been closed.</summary>
     public Task Close(IPEndPoint server, CancellationToken cancel) =>
         Attach(server, socket => Call(socket, xid: 1, OpCode.CloseSession, cancel), cancel);
 

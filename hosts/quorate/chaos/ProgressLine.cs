@@ -29,6 +29,8 @@ internal sealed class ProgressLine : IDisposable
             Write(Erase);
     }
 
-    /// <summary>Never waits, because a reader that is slow would hold up the relays.</summary>
+    /// <summary>
+    /// Writes to standard error without blocking, because a slow reader would otherwise stall the relays, which run on the same scheduler.
+    /// </summary>
     private static void Write(string text) => UnixProcess.WriteError(Encoding.UTF8.GetBytes(text), TimeSpan.Zero);
 }

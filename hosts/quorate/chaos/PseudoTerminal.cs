@@ -15,7 +15,7 @@ internal sealed partial class PseudoTerminal : IDisposable
     private readonly byte[] _buffer = new byte[4096];
     private readonly List<byte> _line = [];
 
-    /// <exception cref="IOException">The system has no terminal left.</exception>
+    /// <exception cref="IOException">No pseudo-terminal could be allocated.</exception>
     public PseudoTerminal()
     {
         _master = OpenOrThrow("/dev/ptmx\0"u8, NonBlocking);
@@ -27,7 +27,10 @@ internal sealed partial class PseudoTerminal : IDisposable
     /// <summary>The slave device, which the program uses.</summary>
     public SafeFileHandle Device { get; }
 
-    /// <summary>Passes on the complete lines that have been written, without colours. Returns false if more may be left.</summary>
+    /// <summary>
+    /// Passes each complete line of pending output to <paramref name="take"/>, without ANSI escape sequences. Returns false if it stopped
+    /// at the read limit, so more output may be pending.
+    /// </summary>
     public bool Drain(Action<string> take)
     {
         for (var reads = 0; reads < ReadsMax; reads++)

@@ -3,10 +3,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>What a relay needs from its run.</summary>
+/// <summary>The callbacks through which a <c>Relay</c> reports the traffic that it proxies, and asks which faults to inject.</summary>
 internal interface IRelayOwner
 {
-    /// <summary>Returns the fault that a request gets on its way to the server; null for none.</summary>
+    /// <summary>Returns the fault to inject for the given request, or null to forward it normally.</summary>
     FaultType? Intercept(int instance, Request request);
 
     void Record(int instance, RunEvent happened);
@@ -17,7 +17,7 @@ internal interface IRelayOwner
     /// <summary>Reports how long the server has taken to answer.</summary>
     void ServerTook(TimeSpan time);
 
-    /// <summary>Reports that the server has closed a connection in place of answering its handshake.</summary>
+    /// <summary>Reports that the server closed a connection instead of responding to the ConnectRequest.</summary>
     void ServerHungUp();
 
     /// <summary>Reports a digest credential with which the program has logged in.</summary>
@@ -41,7 +41,9 @@ internal sealed class Relay : IAsyncDisposable
     private readonly Task _accepting;
     private TaskCompletionSource? _silence;
 
-    /// <summary>Opens the port. Call all members on one exclusive scheduler.</summary>
+    /// <summary>
+    /// Starts listening on a loopback port. This class is not thread-safe, so call it only from one exclusive task scheduler.
+    /// </summary>
     /// <param name="instance">The number of the instance.</param>
     /// <param name="owner">The run.</param>
     /// <param name="server">The server.</param>
@@ -81,7 +83,7 @@ internal sealed class Relay : IAsyncDisposable
             link.Detach();
     }
 
-    /// <summary>Delivers what was held back, as TCP would.</summary>
+    /// <summary>Ends the simulated partition and delivers the frames that were held back, as TCP retransmission would.</summary>
     public void EndSilence()
     {
         _silence?.SetResult();
@@ -122,13 +124,13 @@ internal sealed class Relay : IAsyncDisposable
             }
             catch (Exception e) when (FrameSocket.IsEnd(e))
             {
-                await Task.Yield();   // the client has given up, or the port is closed
+                await Task.Yield();   // Either the client aborted its connection, or the listener was closed, which ends the loop.
             }
     }
 
     private async Task Serve(Link link)
     {
-        await Task.Yield();   // so that the caller adds the link to _links before it is removed below
+        await Task.Yield();   // Yield first, so that the caller adds the link to _links before this method can remove it.
         await link.Run();
         _links.Remove(link);
     }
@@ -141,7 +143,9 @@ internal sealed class Relay : IAsyncDisposable
         private long _session;
         private bool _isClosed;
 
-        /// <summary>The link's session; null before the handshake, during a silence, and once the link is closed.</summary>
+        /// <summary>
+        /// The id of the session on this connection. It is null before the handshake, and once the connection is partitioned or closed.
+        /// </summary>
         public long? Session { get; private set; }
 
         public HashSet<PathWatch> Watches { get; } = [];
@@ -191,7 +195,7 @@ internal sealed class Relay : IAsyncDisposable
             Dispose();
         }
 
-        /// <summary>Returns whether the connection carries a session.</summary>
+        /// <summary>Forwards the connection's handshake or four-letter command. Returns true if a session was established.</summary>
         private async Task<bool> Handshake()
         {
             var prefix = await client.ReadPrefix(default);
@@ -255,7 +259,9 @@ internal sealed class Relay : IAsyncDisposable
             }
         }
 
-        /// <summary>Records a request. Returns false if it is lost.</summary>
+        /// <summary>
+        /// Logs the given request and applies any fault planned for it. Returns false if the request must be dropped instead of forwarded.
+        /// </summary>
         private bool Admit(Request request)
         {
             if (_isClosed)
@@ -268,7 +274,8 @@ internal sealed class Relay : IAsyncDisposable
             }
             Record(new RunEvent.Sent(request));
             _pending.Add((request, Stopwatch.GetTimestamp(), fault == FaultType.LostReply));
-            // Record restored watches now, because their events can arrive before the reply and must be able to remove them.
+            // Track the watches of a SetWatches request now, not when its reply arrives. They can fire before the reply, and adding them
+            // afterwards would count fired watches as still set.
             if (request.Op is OpCode.SetWatches or OpCode.SetWatches2)
                 Watches.UnionWith(request.Watches);
             return true;
@@ -303,7 +310,9 @@ internal sealed class Relay : IAsyncDisposable
             return translated;
         }
 
-        /// <summary>Records a reply. Returns its frame for the client, or null if it is lost.</summary>
+        /// <summary>
+        /// Logs a reply and updates the tracked watches. Returns the frame to forward to the client, or null if an injected fault drops it.
+        /// </summary>
         private byte[]? TakeReply(int xid, byte[] frame)
         {
             var index = _pending.FindIndex(each => each.Request.Xid == xid);
@@ -311,7 +320,8 @@ internal sealed class Relay : IAsyncDisposable
                 return frame;   // replies to pings and auth requests are not tracked
             var (request, sentAt, isLost) = _pending[index];
             _pending.RemoveAt(index);
-            if (Session is not null)   // otherwise the delay may come from an injected silence, not from the server
+            // Measure server latency only on a connection that was not partitioned, where the delay cannot come from an injected fault.
+            if (Session is not null)
                 relay._owner.ServerTook(Stopwatch.GetElapsedTime(sentAt));
             var (reply, translated) = relay._chroot.Leave(frame, request.Op);
             if (request.Op == OpCode.CloseSession)

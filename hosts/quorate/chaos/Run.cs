@@ -1,13 +1,18 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The instances of one run, with their relays and their subtree. It watches them while a script acts on them.</summary>
+/// <summary>
+/// One chaos test run. It owns the program's instances, their relays and their znode subtree, and monitors them while a script starts
+/// instances and injects faults.
+/// </summary>
 /// <remarks>A script starts the instances one by one, and then stops all but the last, so each must show that it can take over.</remarks>
 internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 {
     /// <summary>The longest wait for an instance to start. A JVM can take 30 s on a busy machine.</summary>
     public static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
 
-    /// <summary>How long the instances must be idle, after their last new kind of request, to count as quiet.</summary>
+    /// <summary>
+    /// The instances count as quiet once they have been idle this long without sending a kind of request that was not seen before.
+    /// </summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
 
     /// <summary>Bounds the wait for a program that never becomes quiet, because it is always busy or keeps using new paths.</summary>
@@ -15,7 +20,10 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20), SampleInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A delay above a sixth of the session timeout invalidates a run. That is half of the slack that a client has.</summary>
+    /// <summary>
+    /// A run is discarded if the server or a relay stalls for more than 1/6 of the session timeout, because the stall could act as an
+    /// unplanned fault. A client tolerates a delay of about 1/3 of the timeout.
+    /// </summary>
     private const int TimeoutsPerDelay = 6;
 
     private readonly List<Instance> _instances = [];
@@ -31,7 +39,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 
     public IReadOnlyList<Instance> Instances => _instances;
 
-    /// <summary>The instances that have not been stopped for good.</summary>
+    /// <summary>The instances that the script has not permanently killed.</summary>
     public List<Instance> Remaining => _instances.FindAll(instance => !Log.Stopped.Contains(instance.Number));
 
     public IReadOnlyList<Sample> Samples => _samples;
@@ -39,7 +47,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
     /// <summary>Canceled when the run is over, to abort the script's waits.</summary>
     public CancellationToken Ending { get; private set; }
 
-    /// <summary>Decides which request gets a fault; null in a clean run.</summary>
+    /// <summary>A callback that chooses the fault, if any, to inject at each request. It is null in a fault-free run.</summary>
     public Func<RequestPoint, FaultType?>? FaultAt { get; set; }
 
     /// <summary>The session timeout that the server has granted.</summary>
@@ -51,7 +59,10 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
     /// <summary>Whether some instance is busy and has not connected yet.</summary>
     public bool IsStarting() => _instances.Exists(instance => !Log.Connected.Contains(instance.Number) && instance.IsBusy());
 
-    /// <summary>Runs a script until it ends, two instances act at once, or the run is disturbed. Then cleans up.</summary>
+    /// <summary>
+    /// Runs the given script and then cleans up. Stops early if two instances act as the lock holder simultaneously, or if something
+    /// unplanned, such as a stall, invalidates the run.
+    /// </summary>
     /// <exception cref="StartRefusedException">The program cannot be tested.</exception>
     public async Task Perform(Func<Task> script, CancellationToken cancel)
     {
@@ -81,7 +92,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
             throw new StartRefusedException($"The program sent {_unsupported}, which quorate chaos cannot forward.");
     }
 
-    /// <summary>Waits for a condition, but no longer than a limit. Returns whether it holds.</summary>
+    /// <summary>Polls until the given condition is true. Returns false if <paramref name="limit"/> elapses first.</summary>
     public async Task<bool> Until(Func<bool> condition, TimeSpan limit)
     {
         var end = Log.Now + limit;
@@ -103,7 +114,10 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         return _samples[^1];
     }
 
-    /// <summary>Waits until the instances are at rest, or a condition holds.</summary>
+    /// <summary>
+    /// Waits until the instances have been idle for <c>QuietTime</c>, or <paramref name="isDone"/> returns true. Gives up after
+    /// <c>QuietLimit</c>.
+    /// </summary>
     public async Task UntilQuiet(Func<bool>? isDone = null)
     {
         var step = QuietTime / 10;
@@ -119,8 +133,13 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         }
     }
 
-    /// <summary>Permanently kills the instance that appears to be the holder. Returns its sessions, which are still open.</summary>
-    /// <param name="calm">How far back to look for the holder: the instance that acted, or else kept the oldest ephemeral.</param>
+    /// <summary>
+    /// Permanently kills the instance that appears to be the leader or lock holder. Returns its sessions, which are still open.
+    /// </summary>
+    /// <param name="calm">
+    /// How far back to look. The holder is the instance that printed an --acts line in this period or, failing that, the owner of the
+    /// oldest ephemeral that lasted through it.
+    /// </param>
     public async Task<List<ProgramSession>> KillHolder(TimeSpan calm)
     {
         var since = Log.Now - calm;
@@ -148,7 +167,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 
     FaultType? IRelayOwner.Intercept(int instance, Request request)
     {
-        // What was printed before this request must come first in the log.
+        // Read the instances' pending output first, so that lines printed before this request precede it in the event log.
         _instances.ForEach(static each => each.ReadOutput());
         return FaultAt?.Invoke(RequestPoint.Of(instance, Log.Stopped.Count, request));
     }
@@ -202,7 +221,8 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
     }
 
     /// <summary>
-    /// Polls the instances, and detects timer delays. Returns once an overlap, a disturbance or an unsupported request decides the run.
+    /// Reads the instances' output, restarts exited ones, and detects stalls. Returns to end the run early if two instances act as the lock
+    /// holder simultaneously, the run becomes invalid, or the program sends an unsupported request.
     /// </summary>
     private async Task Supervise()
     {

@@ -20,7 +20,7 @@ internal sealed class RunLog
     /// <summary>The instances that have connected since their latest start.</summary>
     public HashSet<int> Connected { get; } = [];
 
-    /// <summary>The instances that the fault has hit. Only they have a reason to lose a connection.</summary>
+    /// <summary>The instances targeted by the injected fault. If any other instance loses its connection, the run is invalid.</summary>
     public HashSet<int> Victims { get; } = [];
 
     public HashSet<RequestPoint> Points { get; } = [];
@@ -36,16 +36,16 @@ internal sealed class RunLog
 
     public SpentWatches SpentWatches { get; } = new();
 
-    /// <summary>The first exit with an error; null if there was none.</summary>
+    /// <summary>The first time that an instance exited with a nonzero code; null if none has.</summary>
     public RunEvent.Exited? Failure { get; private set; }
 
-    /// <summary>Why the run proves nothing; null if it was not disturbed.</summary>
+    /// <summary>The unplanned event, such as a server stall, that makes this run's result unreliable; null if there was none.</summary>
     public string? Disturbance { get; private set; }
 
-    /// <summary>Whether further events are ignored, because the verdict is in.</summary>
+    /// <summary>Whether the run is over. Later events, such as those caused by cleanup, are ignored.</summary>
     public bool IsClosed { get; set; }
 
-    /// <summary>Returns the time of the latest act by any of the given instances; null if none has acted.</summary>
+    /// <summary>Returns when any of the given instances last printed a line that matches --acts; null if none has.</summary>
     public TimeSpan? LastAct(IEnumerable<int> instances) =>
         instances.Where(_lastActs.ContainsKey).Max(instance => (TimeSpan?)_lastActs[instance]);
 

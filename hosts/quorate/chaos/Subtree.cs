@@ -1,7 +1,9 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>One run's subtree, and a session that inspects it directly, bypassing the relays.</summary>
-/// <remarks>It logs in as the program does, so that it can read and remove znodes that the program has protected.</remarks>
+/// <summary>The znode subtree in which one run is isolated, and a session that inspects it directly, bypassing the relays.</summary>
+/// <remarks>
+/// The session authenticates with the program's credentials, so that it can read and delete znodes that the program protects with ACLs.
+/// </remarks>
 internal sealed class Subtree(QuorateSession client, string root) : IAsyncDisposable
 {
     private const int RequestsAtOnce = 64;
@@ -39,7 +41,9 @@ internal sealed class Subtree(QuorateSession client, string root) : IAsyncDispos
             _unusedCredentials.Enqueue(credential);
     }
 
-    /// <summary>Returns the ephemerals below some parents, with paths as the program sees them.</summary>
+    /// <summary>
+    /// Returns the ephemeral children of the given parent znodes. All paths are relative to the subtree's root, as the program sees them.
+    /// </summary>
     public async Task<List<(string Path, Stat Stat)>> Ephemerals(IEnumerable<string> parents)
     {
         await UseCredentials();
@@ -68,7 +72,7 @@ internal sealed class Subtree(QuorateSession client, string root) : IAsyncDispos
         }
         catch (BadVersionException)
         {
-            return true;   // the program's own write has fired the watches
+            return true;   // The program wrote the znode concurrently, which fired the watches anyway.
         }
         catch (Exception e) when (e is NoNodeException or NoAuthException or ArgumentException)
         {
@@ -107,7 +111,7 @@ internal sealed class Subtree(QuorateSession client, string root) : IAsyncDispos
         }
         catch (Exception e) when (e is NoNodeException or ArgumentException)
         {
-            return [];   // the program has asked for a parent that is missing or invalid
+            return [];   // The path comes from one of the program's create requests, so it may not exist or may be invalid.
         }
         catch (NoAuthException) when (_unusedCredentials.Count > 0)
         {
@@ -124,7 +128,7 @@ internal sealed class Subtree(QuorateSession client, string root) : IAsyncDispos
         }
         catch (NoNodeException)
         {
-            // Its session has expired, or it was an empty container.
+            // The server has already deleted the znode: it was an ephemeral whose session expired, or an empty container.
         }
         catch (NotEmptyException)
         {

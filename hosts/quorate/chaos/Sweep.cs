@@ -1,6 +1,9 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>All runs of one command: the fault-free runs, then each plan's runs. They mostly wait, so they run in parallel.</summary>
+/// <summary>
+/// Executes all runs of one <c>quorate chaos</c> invocation: first the fault-free baseline runs, then the runs for each fault plan. Runs
+/// spend most of their time waiting, so they execute in parallel.
+/// </summary>
 internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine progress)
 {
     /// <summary>Two fault-free runs are compared to filter out incidental behavior.</summary>
@@ -14,11 +17,13 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
     private List<Trial> _trials = [];
     private Baseline? _baseline;
     private SessionTimeouts? _timeouts;
-    private string? _disturbance;   // of the latest clean run that has failed
+    private string? _disturbance;   // Why the most recently discarded fault-free run was invalid.
     private Task _lastAdmission = Task.CompletedTask;
     private int _runs;
 
-    /// <summary>Returns the report. Call it on an exclusive scheduler, because the runs share state without locks.</summary>
+    /// <summary>
+    /// Executes all runs and returns the report. Call this on an exclusive task scheduler, because the runs share state without locks.
+    /// </summary>
     /// <param name="cancel">Ends the sweep early. The report then has what is known so far.</param>
     /// <exception cref="StartRefusedException">The program cannot be tested.</exception>
     public async Task<ChaosReport> Perform(CancellationToken cancel)
@@ -90,14 +95,18 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
     private async Task AddCleanRun(CancellationToken cancel)
     {
         var record = await RunClean(TimeSpan.Zero, cancel);
-        // Rerun with a warm-up. Otherwise faults would precede the program's ephemerals and watches, and every plan would pass.
+        // If the program may still have been starting while it was observed, repeat the run with a warm-up delay. Otherwise faults would be
+        // injected before it has created its ephemerals and watches, and every plan would pass vacuously.
         if (record?.MayHaveStartedLate() == true)
             record = await RunClean(record.ObservedTime, cancel);
         if (record is not null)
             _cleanRuns.Add(record);
     }
 
-    /// <summary>Returns the record of a run without a fault; null if all attempts were disturbed.</summary>
+    /// <summary>
+    /// Performs a fault-free run, retrying if something unplanned, such as a stall, invalidates it. Returns null if every attempt was
+    /// invalid.
+    /// </summary>
     private async Task<CleanRun?> RunClean(TimeSpan warmUp, CancellationToken cancel)
     {
         for (var attempt = 0; attempt < Trial.RunsMax; attempt++)
@@ -140,7 +149,9 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
             }
     }
 
-    /// <summary>Waits in line until a processor is free for another start, and returns a new run.</summary>
+    /// <summary>
+    /// Creates a new run once a CPU core is free to start its instances, or after <c>PaceMax</c>. Callers are served in order.
+    /// </summary>
     private Task<Run> Admit(CancellationToken cancel)
     {
         var admission = AdmitAfter(_lastAdmission, cancel);

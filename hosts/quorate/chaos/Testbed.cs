@@ -7,7 +7,10 @@ namespace Quorate.Cli.Chaos;
 /// <summary>The server, root znode and temporary directory that all runs share. Each run gets a subtree and a subdirectory.</summary>
 internal sealed class Testbed : IAsyncDisposable
 {
-    /// <summary>The range for {port}. It is below Linux's ephemeral ports, so an outgoing connection cannot take one first.</summary>
+    /// <summary>
+    /// The port range for the {port} placeholder. It lies below Linux's ephemeral port range, so that no outgoing connection can take a
+    /// port before the program binds it.
+    /// </summary>
     private const int FirstPort = 20_000, Ports = 12_000;
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-chaos-");
@@ -19,7 +22,7 @@ internal sealed class Testbed : IAsyncDisposable
 
     public IPEndPoint Server { get; private set; } = null!;
 
-    /// <summary>Starts a server or finds the upstream server, and creates the znode.</summary>
+    /// <summary>Starts the built-in server, or resolves the one given by --upstream, and creates the root znode for all runs.</summary>
     /// <exception cref="StartRefusedException">The upstream server cannot be used.</exception>
     public async Task Open(DnsEndPoint? upstream, CancellationToken cancel)
     {
@@ -42,7 +45,9 @@ internal sealed class Testbed : IAsyncDisposable
         return ($"{_root}/{name}", Path.Combine(_folder.FullName, name));
     }
 
-    /// <summary>Returns a port that is free, and that no other run has got.</summary>
+    /// <summary>
+    /// Returns the next free port in the range. Ports are assigned round-robin, so that concurrent runs get different ones.
+    /// </summary>
     public int NextPort()
     {
         for (var tried = 0; tried < Ports; tried++)
@@ -109,7 +114,7 @@ internal sealed class Testbed : IAsyncDisposable
         }
         catch (NoNodeException)
         {
-            // The server has refused to create it.
+            // There is nothing to delete, because creating the root znode failed.
         }
         catch (QuorateException e)
         {
@@ -121,7 +126,7 @@ internal sealed class Testbed : IAsyncDisposable
     {
         var options = new ZooConfig()
             .AddOption("dataDir", Path.Combine(_folder.FullName, "server"))
-            .AddOption("forceSync", "no")   // a busy disk would disturb the runs
+            .AddOption("forceSync", "no")   // Skip fsync, because a busy disk would delay responses enough to invalidate runs.
             .AddOption("minSessionTimeout", $"{ChaosOptions.TimeoutSecondsMin * 1000}")
             .AddOption("maxSessionTimeout", $"{ChaosOptions.TimeoutSecondsMax * 1000}")
             .AddOption("maxClientCnxns", "0")
@@ -135,7 +140,10 @@ internal sealed class Testbed : IAsyncDisposable
         return _host.Services.GetRequiredService<QuorateServer>().Endpoints[0];
     }
 
-    /// <summary>A lifetime that leaves signals to the command, which needs the server until all runs have ended.</summary>
+    /// <summary>
+    /// A host lifetime that ignores Ctrl-C and SIGTERM. The command handles them itself, and needs the server until all runs have cleaned
+    /// up.
+    /// </summary>
     private sealed class SweepLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

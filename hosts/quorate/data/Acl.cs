@@ -31,7 +31,7 @@ internal static class Acl
             });
     }
 
-    /// <summary>Replaces the list, and returns it as the server has stored it.</summary>
+    /// <summary>Replaces the znode's ACL, and returns the ACL as the server stored it.</summary>
     private static async Task<IReadOnlyList<AclRule>> Replace(
         QuorateSession client, string path, AclRule[] rules, DataOutput output, CancellationToken cancel)
     {
@@ -43,7 +43,7 @@ internal static class Acl
         }
         catch (NoAuthException)
         {
-            return rules;   // the new list shuts this session out
+            return rules;   // The new ACL does not let this session read it back, so return the entries as they were sent.
         }
     }
 }

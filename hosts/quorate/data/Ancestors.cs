@@ -1,13 +1,18 @@
 namespace Quorate.Cli.Data;
 
-/// <summary>Creates the missing ancestors of a znode in the same transaction as the znode, so that a refusal leaves none behind.</summary>
+/// <summary>
+/// Creates a znode's missing ancestors in the same transaction as the znode itself, so that a rejected create leaves no ancestors behind.
+/// </summary>
 internal static class Ancestors
 {
     /// <summary>The maximum number of attempts when other clients concurrently create or delete ancestors.</summary>
     private const int AttemptsMax = 10;
 
-    /// <summary>Commits the missing ancestors of a path and the operations that follow them. Returns the last result.</summary>
-    /// <remarks>The ancestors get the znode's ACL. Whoever may change an ancestor could otherwise delete or replace the znode.</remarks>
+    /// <summary>
+    /// Commits one transaction that creates the missing ancestors of the given path and then runs the operations from
+    /// <paramref name="addOperations"/>. Returns the last operation's result.
+    /// </summary>
+    /// <remarks>The ancestors get the same ACL as the znode. With an open ACL on them, anyone could delete or replace the znode.</remarks>
     public static async Task<TransactionResult> CommitWith(
         QuorateSession client, string path, AclRule[]? acl, Action<QuorateTransaction> addOperations, CancellationToken cancel)
     {
@@ -31,7 +36,7 @@ internal static class Ancestors
         }
     }
 
-    /// <summary>Returns the ancestors that do not exist, from the top.</summary>
+    /// <summary>Returns the ancestors of the given path that do not exist, starting with the one nearest the root.</summary>
     private static async Task<Stack<string>> Missing(QuorateSession client, string path, CancellationToken cancel)
     {
         var missing = new Stack<string>();

@@ -74,7 +74,9 @@ internal static class Create
                 "--ephemeral, --container and --ttl are mutually exclusive, and containers cannot be sequential."),
         };
 
-    /// <summary>Keeps the session, and with it the znode, until the command is interrupted or another client deletes the znode.</summary>
+    /// <summary>
+    /// Keeps the session open, and thus the ephemeral znode alive, until the command is interrupted or another client deletes the znode.
+    /// </summary>
     private static async Task UntilInterrupted(QuorateSession client, string path, CancellationToken cancel)
     {
         await using var watch = await client.WatchAsync(path, cancellationToken: cancel);

@@ -2,13 +2,15 @@ using Quorate.Cli.Shell;
 
 namespace Quorate.Cli.Data;
 
-/// <summary>A command that opens a session with an ensemble, works on its znodes, and ends the session.</summary>
+/// <summary>Builds the commands that work on znodes, such as get and set. It handles their session, output format and exit codes.</summary>
 internal static class DataCommand
 {
-    /// <summary>The server answered, and refused the request. Nothing was changed.</summary>
+    /// <summary>The exit code when the request was rejected and nothing was changed.</summary>
     private const int Refused = 1;
 
-    /// <summary>The command stopped after a change, or no server answered. A write without an answer may have been carried out.</summary>
+    /// <summary>
+    /// The exit code when the command failed partway or no server responded. A write that got no response may still have been applied.
+    /// </summary>
     private const int Failed = 2;
 
     private const string PathName = "PATH";
@@ -22,11 +24,11 @@ internal static class DataCommand
         2: no server responded, or the command stopped partway.
         """;
 
-    /// <summary>Creates a command.</summary>
+    /// <summary>Creates a command that runs with an open session, and adds the connection options and --json to it.</summary>
     /// <param name="name">The name.</param>
     /// <param name="description">The description. Its first sentence appears in the command list.</param>
-    /// <param name="symbols">The arguments and options, besides those of the session.</param>
-    /// <param name="run">The work.</param>
+    /// <param name="symbols">The command's own arguments and options.</param>
+    /// <param name="run">The body of the command.</param>
     public static Command Create(
         string name, string description, Symbol[] symbols, Func<QuorateSession, ParseResult, DataOutput, CancellationToken, Task> run)
     {
@@ -36,7 +38,8 @@ internal static class DataCommand
         var session = new SessionOptions(command);
         foreach (var path in command.Arguments.Where(static argument => argument.Name == PathName))
         {
-            path.HelpName = PathName;   // otherwise the help would ask a server for the completions, and show them as the name
+            // Without an explicit HelpName, --help would query a server for path completions and print them as the argument's name.
+            path.HelpName = PathName;
             path.CompletionSources.Add(context => ZnodeCompletion.Complete(session, context));
         }
         var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
@@ -67,7 +70,8 @@ internal static class DataCommand
 
     private static int Fail(Exception failure, bool hasSession, string? changes)
     {
-        // Report the underlying error. Transactions are an internal detail, and "none was carried out" is true only of the last one.
+        // For a failed transaction, report the failed operation's error. The transaction's own message says that nothing was carried out,
+        // which would mislead if the command had already committed earlier transactions.
         var reason = (failure is TransactionFailedException transaction ? transaction.Error : failure).Reason();
         if (changes is not null)
             return CommandLines.Fail($"{reason} Before it stopped, the command {changes}.", Failed);

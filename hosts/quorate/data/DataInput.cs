@@ -3,10 +3,13 @@ namespace Quorate.Cli.Data;
 /// <summary>The data for a znode: from the command line, from a file or from the standard input.</summary>
 internal sealed class DataInput
 {
-    /// <summary>A little less than the default of jute.maxbuffer.</summary>
+    /// <summary>Requests up to this size are assumed to fit the server's limit. It is slightly below the default jute.maxbuffer.</summary>
     private const int UsualRequestBytes = 1_000_000;
 
-    /// <summary>How much more overhead setData has than exists: a data length and a version (8 bytes), minus the watch flag.</summary>
+    /// <summary>
+    /// How many bytes longer a setData request is than an exists request, apart from the data: it adds a data length and a version (8
+    /// bytes), and has no watch flag (1 byte).
+    /// </summary>
     private const int SetDataExtraBytes = 7;
 
     private readonly Argument<string?> _text = new("DATA")
@@ -17,7 +20,7 @@ internal sealed class DataInput
 
     private readonly Option<string?> _file = new("--file") { Description = "Read the data from this file.", HelpName = "FILE" };
 
-    /// <summary>The argument and the option.</summary>
+    /// <summary>The DATA argument and the --file option, to be added to a command.</summary>
     public Symbol[] Symbols => [_text, _file];
 
     /// <summary>Rejects data that is too large for the server.</summary>
@@ -42,7 +45,7 @@ internal sealed class DataInput
         }
         catch (QuorateException)
         {
-            // The write will fail with the same error, and its message will show the real path.
+            // Ignore other errors from the size probe. The actual write will report them with the real path instead of the dummy one.
         }
     }
 
@@ -53,7 +56,8 @@ internal sealed class DataInput
         var file = parsed.GetValue(_file);
         if (text is not null && file is not null)
             throw new StartRefusedException("DATA and --file are mutually exclusive.");
-        if (file is null && (text is not "-" || SessionOptions.Shared is not null))   // in the shell, stdin carries commands
+        // In quorate shell, "-" is literal data, because standard input carries the commands.
+        if (file is null && (text is not "-" || SessionOptions.Shared is not null))
             return text is null ? null : Encoding.UTF8.GetBytes(text);
         try
         {

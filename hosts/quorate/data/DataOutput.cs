@@ -9,12 +9,17 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     /// <summary>Whether the output is JSON instead of text.</summary>
     public bool IsJson => isJson;
 
-    /// <summary>What the command has changed so far, as in "deleted 500 znodes"; null if nothing. A failure reports it.</summary>
+    /// <summary>
+    /// Describes what the command has changed so far, such as "deleted 500 znodes"; null if nothing. It is included in the error message if
+    /// the command then fails.
+    /// </summary>
     public string? Changes { get; set; }
 
     public void Dispose() => _stream.Dispose();
 
-    /// <summary>Writes a line of text. Control characters are escaped, also line breaks unless the text is JSON.</summary>
+    /// <summary>
+    /// Writes a line of text with control characters escaped. Embedded line breaks are escaped too, except in JSON output.
+    /// </summary>
     public void Line(string text) => Write(Encoding.UTF8.GetBytes(PrintableText.Escape(text, keepsLines: isJson) + "\n"));
 
     public void Clear() => Write("\e[H\e[J"u8);

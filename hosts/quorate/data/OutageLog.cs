@@ -1,6 +1,9 @@
 namespace Quorate.Cli.Data;
 
-/// <summary>The lines that a long-running command logs about an outage: its start, ever rarer reminders, and the recovery.</summary>
+/// <summary>
+/// Decides what a long-running command logs about a lost connection: the start of the outage, reminders at growing intervals, and the
+/// reconnection.
+/// </summary>
 internal sealed class OutageLog
 {
     /// <summary>Shorter outages, such as an ordinary failover, are not logged.</summary>

@@ -1,6 +1,8 @@
 namespace Quorate.Cli.Data;
 
-/// <summary>A background loop that prints the <see cref="OutageLog"/> of a connection until it is disposed.</summary>
+/// <summary>
+/// Polls a connection in the background until disposed, and prints the outage messages that <see cref="OutageLog"/> produces.
+/// </summary>
 internal sealed class OutageMonitor : IDisposable
 {
     private readonly PeriodicTimer _timer = new(TimeSpan.FromSeconds(1));

@@ -89,7 +89,9 @@ internal static class Quota
                         + $"{usage.GetValueOrDefault(key.StartsWith("count", StringComparison.Ordinal) ? "count" : "bytes")} of {limit}");
     }
 
-    /// <summary>Reads the limits that are set. ZooKeeper writes −1 for the others.</summary>
+    /// <summary>
+    /// Parses the key=value pairs in a quota znode. Negative values are skipped, because ZooKeeper writes −1 for a limit that is not set.
+    /// </summary>
     private static Dictionary<string, long> Parse(byte[] data)
     {
         var values = new Dictionary<string, long>();

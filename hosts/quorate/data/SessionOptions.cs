@@ -8,7 +8,10 @@ internal sealed class SessionOptions
     private const string LocalServer = "127.0.0.1:2181";
     private const int WaitSeconds = 10;
 
-    /// <summary>Large enough to list millions of leaked znodes, yet small enough to reject TLS or HTTP bytes read as a length.</summary>
+    /// <summary>
+    /// The maximum reply size. It is large enough to list millions of children, yet small enough that a TLS or HTTP response, whose first
+    /// bytes would be read as a length prefix, is rejected.
+    /// </summary>
     private const int ReplyBytesMax = 256 << 20;
 
     private readonly Option<string> _server = new("--server", "-s")
@@ -41,7 +44,7 @@ internal sealed class SessionOptions
     private readonly Option<string?> _key = PemFile("--tls-key", "QUORATE_TLS_KEY",
         "The client's private key, if it is in a separate file.");
 
-    /// <summary>The session of quorate shell, in which its commands run; null outside of it.</summary>
+    /// <summary>The session that all commands share inside <c>quorate shell</c>; null when not running in the shell.</summary>
     public static QuorateSession? Shared { get; set; }
 
     public SessionOptions(Command command)
@@ -52,16 +55,23 @@ internal sealed class SessionOptions
 
     private Option[] All => [_server, _folder, _identities, _wait, _tls, _authority, _certificate, _key];
 
-    /// <summary>Returns the arguments that give these options to another process of quorate with the same environment.</summary>
+    /// <summary>
+    /// Converts the explicitly given connection options back into arguments for a child quorate process. Defaults are omitted, because the
+    /// child has the same environment variables.
+    /// </summary>
     public IEnumerable<string> ArgumentsOf(ParseResult parsed) =>
         All.Select(parsed.GetResult).Where(static given => given is { Implicit: false }).SelectMany(static given =>
             given!.Tokens.Select(token => $"{given.Option.Name}={token.Value}").DefaultIfEmpty(given.Option.Name));
 
-    /// <summary>Whether an option, with or without its value, chooses the servers, TLS or an identity.</summary>
+    /// <summary>
+    /// Returns whether the given argument, such as --server or --server=host, is an option that selects the servers, TLS settings or
+    /// credentials.
+    /// </summary>
     public static bool SelectsSession(string option) => Regex.IsMatch(option, "^--(server|dir|auth|tls(-ca|-cert|-key)?)(=|$)");
 
     /// <summary>
-    /// Returns the first explicit option that matches <see cref="SelectsSession"/>; null if none, or if the command opens no session.
+    /// Returns the name of the first server, TLS or credential option that was given explicitly on the command line. Returns null if there
+    /// is none, or if the command does not open a session.
     /// </summary>
     public static string? FindGiven(ParseResult parsed)
     {
@@ -72,13 +82,15 @@ internal sealed class SessionOptions
         return options.FirstOrDefault(it => SelectsSession(it.Name) && parsed.GetResult(it) is { Implicit: false })?.Name;
     }
 
-    /// <summary>Returns the options of a client.</summary>
+    /// <summary>Builds the client options from the parsed command line.</summary>
     /// <exception cref="ArgumentException">A file for TLS cannot be used, or a credential is malformed.</exception>
     public QuorateOptions OptionsOf(ParseResult parsed) => new()
     {
-        ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // omit QUORATE_SERVER's chroot
+        // With --dir, ignore QUORATE_SERVER, so that a chroot in that variable does not apply.
+        ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
-        MaxRequestBytes = Limits.FrameBytesMax,   // leave the size limit to the servers: see DataInput
+        // Allow the largest possible request, and let the server enforce its own jute.maxbuffer. See DataInput.CheckLength.
+        MaxRequestBytes = Limits.FrameBytesMax,
         MaxReplyBytes = ReplyBytesMax,
         OtherCredentials = CredentialsOf(parsed),
         Tls = TlsOf(parsed),
@@ -116,7 +128,8 @@ internal sealed class SessionOptions
         var authority = parsed.GetValue(_authority);
         var certificate = parsed.GetValue(_certificate);
         var key = parsed.GetValue(_key);
-        Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);   // also covers paths from environment variables
+        // CommandLines checks only the paths on the command line. Check these here, because they can also come from environment variables.
+        Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);
         if (certificate is null && key is not null)
             throw new ArgumentException($"The key '{key}' has no certificate. Specify one with --tls-cert.");
         var usesTls = (authority ?? certificate) is not null || parsed.GetValue(_tls);

@@ -22,6 +22,6 @@ internal static class Set
             });
     }
 
-    /// <summary>Creates the option for the version that a znode must have.</summary>
+    /// <summary>Creates the --version option, which makes a write conditional on the znode's version.</summary>
     public static Option<int?> Version() => new("--version") { Description = "Fail unless the znode is at this version.", HelpName = "N" };
 }

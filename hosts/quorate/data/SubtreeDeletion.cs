@@ -33,7 +33,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
             }
             catch (TransactionFailedException e) when (e.Code is ErrorCode.NotEmpty or ErrorCode.NoNode && attempt < AttemptsMax)
             {
-                // Another client has changed the subtree since it was read.
+                // Another client changed the subtree after it was listed, so list it again and retry.
             }
             catch (NoNodeException) when (_deleted > 0)
             {
@@ -54,7 +54,10 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         return isComplete;
     }
 
-    /// <summary>Adds the descendants of a znode, and then the znode. Returns false if a part of them is left for later.</summary>
+    /// <summary>
+    /// Adds the given znode's descendants to <paramref name="portion"/>, followed by the znode itself. Returns false if only some of them
+    /// could be added, so another portion is needed.
+    /// </summary>
     private async Task<bool> ReadLeavesFirst(string path, Portion portion)
     {
         ZnodeChildren children;
@@ -64,7 +67,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         }
         catch (NoNodeException) when (path != root)
         {
-            return true;   // deleted since its parent was read
+            return true;   // Another client deleted this znode after its parent was listed.
         }
         foreach (var some in children.Names.Reverse().Select(name => $"{path}/{name}").Chunk(RequestsAtOnce))
         {
@@ -120,13 +123,17 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         var trials = Enumerable.Reverse(paths).DistinctBy(static path => path[..path.LastIndexOf('/')]);
         foreach (var some in trials.Chunk(RequestsAtOnce))
         {
-            // In order, so that the error names the highest znode. WhenAll would throw the error that happened to be completed first.
+            // Await the dry runs in order, so that the error names the rejected znode closest to the root. Task.WhenAll would throw
+            // whichever error happened to arrive first.
             foreach (var trial in Array.ConvertAll(some, CheckDelete))
                 await trial;
         }
     }
 
-    /// <summary>Dry-runs a delete, and throws if it is rejected. Deleting the znode twice ensures that the transaction aborts.</summary>
+    /// <summary>
+    /// Checks that the server would permit deleting the given znode, and throws if not. The transaction deletes the znode twice, so it
+    /// always aborts and changes nothing.
+    /// </summary>
     private async Task CheckDelete(string path)
     {
         try
@@ -135,7 +142,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         }
         catch (TransactionFailedException e) when (e.Code is ErrorCode.NotEmpty or ErrorCode.NoNode)
         {
-            // The server checks permissions before these conditions, so the delete is permitted.
+            // The server checks ACLs before it reports NotEmpty or NoNode, so these errors mean that the delete is permitted.
         }
     }
 

@@ -32,7 +32,7 @@ internal static class Watch
         }
         catch (Exception e) when (e is NoNodeException or NoAuthException)
         {
-            return null;   // deleted since, or not readable
+            return null;   // The znode was deleted after the event, or its ACL denies reads.
         }
     }
 
@@ -55,7 +55,7 @@ internal static class Watch
                 DataOutput.DataMember(json, data);
         });
         if (!output.IsJson && data is { Length: > 0 })
-            // Indented, so that data cannot pass for an event.
+            // Indent the data, so that it cannot be mistaken for an event line.
             output.DataLine(Encoding.UTF8.GetBytes($"  {Encoding.UTF8.GetString(data).TrimEnd('\n').Replace("\n", "\n  ")}"));
     }
 }

@@ -3,7 +3,10 @@ using Quorate.Hosts.Http;
 
 namespace Quorate.Cli.NameServer;
 
-/// <summary>quorate dns: tells any program where services and leaders are, by DNS and by Prometheus' http_sd.</summary>
+/// <summary>
+/// Implements <c>quorate dns</c>, which serves the addresses of service instances and election leaders over DNS and Prometheus HTTP service
+/// discovery.
+/// </summary>
 internal sealed class DnsCommand
 {
     private const int Refused = 1;
@@ -50,7 +53,8 @@ internal sealed class DnsCommand
         HelpName = "ADDRESS:PORT",
         CustomParser = result =>
         {
-            // Without this check, "53" would be the address 0.0.0.53, and a missing port would be a random one.
+            // Require an explicit port. IPEndPoint.TryParse reads "53" as the address 0.0.0.53, and a missing port as 0, which binds a
+            // random port.
             var text = result.Tokens[0].Value;
             if (IPEndPoint.TryParse(text, out var address) && text.EndsWith($":{address.Port}", StringComparison.Ordinal))
                 return address;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Quorate.Cli.NameServer;
 
-/// <summary>The UDP port and the TCP port of a name server. Both have the same number.</summary>
+/// <summary>Listens for DNS queries on the same port number over UDP and TCP.</summary>
 internal sealed class DnsPorts : IDisposable
 {
     private const int ConnectionsMax = 256;
@@ -20,7 +20,8 @@ internal sealed class DnsPorts : IDisposable
     public DnsPorts(IPEndPoint address, DnsResponder responder)
     {
         _responder = responder;
-        _tcp = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);   // .NET sets SO_REUSEADDR only with an explicit Tcp
+        // Pass ProtocolType.Tcp explicitly, because only then does .NET set SO_REUSEADDR, which allows rebinding right after a restart.
+        _tcp = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         _udp = new(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         if (address.Address.Equals(IPAddress.IPv6Any))
             _tcp.DualMode = _udp.DualMode = true;
@@ -53,7 +54,8 @@ internal sealed class DnsPorts : IDisposable
             }
             catch (SocketException)
             {
-                // Windows reports here that a datagram was too large, or that an earlier response found no receiver.
+                // Keep receiving. On Windows, a receive fails if a datagram was too large, or if an earlier response was sent to a closed
+                // port.
             }
 
         async Task Reply(byte[] query, EndPoint client)
@@ -72,7 +74,8 @@ internal sealed class DnsPorts : IDisposable
             }
             catch (SocketException)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(50), stop);   // The process may have run out of descriptors.
+                // Back off, because the process may have run out of file descriptors.
+                await Task.Delay(TimeSpan.FromMilliseconds(50), stop);
             }
     }
 
@@ -92,7 +95,9 @@ internal sealed class DnsPorts : IDisposable
                 if (await _responder.Respond(query, isDatagram: false) is not { } response)
                     return;
                 await stream.WriteAsync(response.ToArraySegment(includeLengthHeader: true), idle.Token);
-                await Task.Yield();   // A client that never stops sending must not monopolize the accepting or polling thread.
+                // Yield, because for a client that keeps sending, the awaits above can all complete synchronously and monopolize this
+                // thread.
+                await Task.Yield();
             }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
@@ -107,7 +112,8 @@ internal sealed class DnsPorts : IDisposable
     }
 
     /// <summary>
-    /// Marks a connection as most recently used. Above the limit, returns the one to evict, so that idle clients cannot lock others out.
+    /// Marks the given connection as most recently used. If there are more than <c>ConnectionsMax</c>, returns the least recently used one
+    /// for the caller to close, so that idle clients cannot lock others out.
     /// </summary>
     private Socket? MarkAsActive(Socket connection)
     {

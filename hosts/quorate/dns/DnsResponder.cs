@@ -6,31 +6,45 @@ using ARSoft.Tools.Net.Dns;
 namespace Quorate.Cli.NameServer;
 
 /// <summary>An authoritative name server without sockets: it turns a query into its response.</summary>
-/// <remarks>It resolves only the host names that instances have registered, and never a name that a caller has chosen.</remarks>
+/// <remarks>
+/// It is not an open resolver: the only external host names that it looks up are those registered by service instances, never names taken
+/// from a query.
+/// </remarks>
 /// <param name="find">Looks up the labels before .quorate.</param>
 internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumerable<DnsTarget> Targets)>> find)
 {
-    /// <summary>The largest datagram, if the client accepts it. HAProxy accepts up to this size, and never asks again over TCP.</summary>
+    /// <summary>
+    /// The maximum size of a UDP response, for clients that advertise it with EDNS. It matches HAProxy's limit, because HAProxy does not
+    /// retry a truncated response over TCP.
+    /// </summary>
     public const int DatagramMax = 8192;
 
     private const int DatagramMin = 512, HeaderLength = 12, RecordLengthMin = 16;
 
-    /// <summary>The largest query, also over TCP. Responses advertise this size with EDNS.</summary>
+    /// <summary>The maximum size of a query, over UDP or TCP. Responses advertise this size with EDNS.</summary>
     private const int QueryMax = DatagramMax;
 
-    /// <summary>A question has a type and a class after its name. A record also has a TTL, and then the length of its data.</summary>
+    /// <summary>
+    /// The sizes of the fixed fields after a name: type and class in a question; type, class and TTL in a resource record.
+    /// </summary>
     private const int QuestionFieldsLength = 4, RecordFieldsLength = 8;
 
     private const int NameMax = 255, LabelMax = 63, PointerTag = 0xc0;
-    private const int AuthorityCountAt = 9, AdditionalCountAt = 11;   // the low bytes
+    // The offsets of the low bytes of NSCOUNT and ARCOUNT in the DNS header.
+    private const int AuthorityCountAt = 9, AdditionalCountAt = 11;
 
     /// <summary>The last offset to which a compressed name can point.</summary>
     private const int PointerMax = 0x3fff;
 
-    /// <summary>Disables caching, including negative caching, because an instance drains for only a few seconds.</summary>
+    /// <summary>
+    /// A TTL of zero disables caching, including negative caching. A stopping instance drains for only a few seconds, so cached records
+    /// would send clients to it after it is gone.
+    /// </summary>
     private const int Ttl = 0;
 
-    /// <summary>HAProxy divides the weight of an SRV record by this number, and rounds up.</summary>
+    /// <summary>
+    /// The factor by which instance weights are scaled in SRV records, because HAProxy divides SRV weights by 256, rounding up.
+    /// </summary>
     private const int WeightUnit = 256;
 
     private readonly HostAddresses _hosts = new();
@@ -69,7 +83,8 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
             return null;
         try
         {
-            // The response echoes the name, and the library parses names that it cannot encode: overlong labels and non-ASCII bytes.
+            // Reject names with overlong labels or non-ASCII bytes. The DNS library parses them, but could not encode them when the
+            // response echoes the question.
             var query = DnsMessage.Parse(WithoutRecordData(bytes));
             var labels = query.Questions[0].Name.Labels;
             var isTooLong = labels.Sum(static label => label.Length + 1) >= NameMax || labels.Any(static label => label.Length > LabelMax);
@@ -80,12 +95,15 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return null;   // The library has no exception of its own for malformed messages.
+            return null;   // Catch broadly, because the DNS library has no specific exception type for malformed messages.
         }
     }
 
     /// <summary>Strips a query down to what the response needs: the header, the question, and an OPT record without options.</summary>
-    /// <remarks>The library expands each compressed name in a record, so a few kilobytes of pointers would cost it a second.</remarks>
+    /// <remarks>
+    /// This prevents a denial of service: the DNS library expands every compressed name in a record, so a few kilobytes of compression
+    /// pointers would cost a second of CPU time.
+    /// </remarks>
     private static byte[] WithoutRecordData(ReadOnlySpan<byte> query)
     {
         var questionEnd = EndOfName(query, HeaderLength) + QuestionFieldsLength;
@@ -98,7 +116,8 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
             var dataLength = BinaryPrimitives.ReadUInt16BigEndian(record[RecordFieldsLength..]);
             var rest = record[(RecordFieldsLength + sizeof(ushort) + dataLength)..];
             if ((RecordType)BinaryPrimitives.ReadUInt16BigEndian(fields) == RecordType.Opt)
-                options = [0, .. fields, 0, 0];   // the root name, and no data
+                // Rebuild the OPT record with the root name, its original fixed fields, and a data length of zero.
+                options = [0, .. fields, 0, 0];
             at = query.Length - rest.Length;
         }
         byte[] kept = [.. query[..questionEnd], .. options];
@@ -107,7 +126,9 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         return kept;
     }
 
-    /// <summary>Returns the offset after a name, without following its pointer.</summary>
+    /// <summary>
+    /// Returns the offset just past the encoded domain name at <paramref name="start"/>, without following compression pointers.
+    /// </summary>
     private static int EndOfName(ReadOnlySpan<byte> query, int start)
     {
         for (var at = start; at - start < NameMax; at += query[at] + 1)
@@ -157,9 +178,11 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     private async Task<ResolvedTarget> Resolve(DnsTarget target)
     {
         IPAddress[] addresses = AddressOf(target.Host) is { } literal ? [literal] : await _hosts.Of(target.Host);
-        // An SRV record represents one instance, so it points to one address. Sorting prefers IPv4, and keeps the choice stable.
+        // An instance's SRV record uses only the first of its addresses. Sort them, so that IPv4 is preferred and every query picks the
+        // same address.
         var ordered = addresses.OrderBy(static it => it.AddressFamily).ThenBy(static it => it.ToString(), StringComparer.Ordinal).ToArray();
-        // Clients resolve SRV targets through this server, which refuses names outside .quorate. So encode the address as a name.
+        // Give the SRV target a synthetic name under .quorate that encodes its IP address. Clients look up SRV targets on this same server,
+        // which would refuse the instance's real host name.
         var name = ordered is [var first, ..] ? DnsZone.NameOf(first) : NameOf(target.Host);
         return new(name, ordered, target.Port, target.Weight);
     }
@@ -201,13 +224,15 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
 
         void KeepAnswers(int count)
         {
-            // Over TCP the flag would only make the client give up.
+            // Set the truncation (TC) flag only over UDP, where it tells the client to retry over TCP. Over TCP it would make the client
+            // give up.
             response.IsTruncated |= response.AnswerRecords.Count > count && lengthMax <= DatagramMax;
             response.AnswerRecords = [.. response.AnswerRecords.Take(count)];
         }
     }
 
-    // The library exposes its encoder only through its own server, which has no connection limit and replies to responses.
+    // Call the DNS library's non-public encoder directly. The only public route is the library's own server, which is unsuitable: it has no
+    // connection limit, and it replies to DNS responses as if they were queries.
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern DnsRawPackage Encode(DnsMessageBase message);
 

@@ -19,7 +19,9 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
     /// <summary>Whether text is a valid host name. DNS allows more characters, but resolvers do not.</summary>
     public static bool IsName(string text) => text.Length <= 253 && Name().IsMatch(text);
 
-    /// <summary>Returns the name that stands for an IP address. The target of an SRV record must be a name.</summary>
+    /// <summary>
+    /// Encodes the given IP address as a name under addr.quorate, because the target of an SRV record must be a name, not an address.
+    /// </summary>
     public static DomainName NameOf(IPAddress address) =>
         new([Convert.ToHexStringLower(address.GetAddressBytes()), Addresses, .. Origin.Labels]);
 
@@ -41,8 +43,8 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
             return (ReturnCode.ServerFailure, []);
         var (wanted, endpoint) = labels switch
         {
-            [['_', .. var service], Tcp] => (service, null),                                // as in Consul
-            [['_', .. var port], Tcp, .. var service] => (string.Join('.', service), port), // as in Kubernetes
+            [['_', .. var service], Tcp] => (service, null),                                // Consul style: _SERVICE._tcp
+            [['_', .. var port], Tcp, .. var service] => (string.Join('.', service), port), // Kubernetes style: _PORT._tcp.SERVICE
             _ => (string.Join('.', labels), (string?)null),
         };
         // If several names differ only in case, prefer the lowercase one, which sorts last.
@@ -50,7 +52,8 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
             return await read(found) is { } instances
                 ? (ReturnCode.NoError, instances.SelectMany(instance => TargetsOf(instance, endpoint)))
                 : (ReturnCode.ServerFailure, []);
-        // NXDOMAIN also denies all subdomains (RFC 8020), and some resolvers query label by label. So a parent name gets NOERROR.
+        // Return NOERROR for a name that exists only as the parent of other names. NXDOMAIN would also deny all its subdomains (RFC 8020),
+        // which breaks resolvers that query one label at a time.
         var isParent = labels[0] == Tcp || names.IsParent(wanted);
         return (isParent ? ReturnCode.NoError : ReturnCode.NxDomain, []);
     }
@@ -60,7 +63,9 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
         .Take(1)
         .Select(some => new DnsTarget(
             some.Uri.Host == "localhost" ? "127.0.0.1" : some.Uri.DnsSafeHost, some.Uri.Port,
-            Math.Max(1, instance.Weight)));   // an instance with weight 0 is listed as a last resort, but HAProxy would never call it
+            // Raise weight 0 to 1. Such an instance is listed only as a last resort, and with weight 0 HAProxy would never send traffic to
+            // it.
+            Math.Max(1, instance.Weight)));
 
     private static IPAddress? AddressOf(string hex)
     {

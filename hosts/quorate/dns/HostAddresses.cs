@@ -1,6 +1,6 @@
 namespace Quorate.Cli.NameServer;
 
-/// <summary>The addresses of the host names that instances have registered, from the resolver of this machine.</summary>
+/// <summary>Resolves the host names that service instances have registered, using the system resolver, and caches the addresses.</summary>
 /// <remarks>
 /// Each name has at most one lookup in flight, and results are cached briefly, including failures. So clients cannot amplify queries to
 /// upstream name servers, and a name that resolves through this server cannot cause an endless loop.
@@ -74,7 +74,8 @@ internal sealed class HostAddresses
         var addresses = Array.FindAll(Dns.GetHostAddresses(host), static address => !address.IsIPv6LinkLocal);
         if (!host.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase))
             return addresses;
-        // For the name of this machine, .NET appends the addresses of all interfaces, such as the bridges of containers.
+        // For the local host name, .NET appends the addresses of all network interfaces, including container bridges that clients cannot
+        // reach. So keep only the first address and the first IPv4 address.
         var firstIPv4 = addresses.Where(static address => address.AddressFamily == AddressFamily.InterNetwork).Take(1);
         return [.. addresses.Take(1).Union(firstIPv4)];
     }

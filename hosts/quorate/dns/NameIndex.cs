@@ -16,10 +16,10 @@ internal sealed class NameIndex
 
     public IReadOnlyList<string> All { get; }
 
-    /// <summary>Returns the names that differ from this one at most in case, in the order of <see cref="All"/>.</summary>
+    /// <summary>Returns the indexed names that equal the given name when case is ignored, in the order of <see cref="All"/>.</summary>
     public IEnumerable<string> Spellings(string name) => _spellings[name];
 
-    /// <summary>Whether another name ends with a dot and this name.</summary>
+    /// <summary>Returns whether the given name is a parent domain of an indexed name, as "b.c" is of "a.b.c".</summary>
     public bool IsParent(string name) => _parents.Contains(name);
 
     private void AddParents(string name)

@@ -4,7 +4,9 @@ using Quorate.Hosts.Http;
 
 namespace Quorate.Cli.NameServer;
 
-/// <summary>The instances as targets for Prometheus: https://prometheus.io/docs/prometheus/latest/http_sd/.</summary>
+/// <summary>
+/// Serves the registered service instances as Prometheus scrape targets. See https://prometheus.io/docs/prometheus/latest/http_sd/.
+/// </summary>
 internal sealed class PrometheusTargets(ServiceDirectory directory)
 {
     private const string Prefix = "__meta_quorate_";
@@ -13,7 +15,8 @@ internal sealed class PrometheusTargets(ServiceDirectory directory)
     {
         if (request.Path != "/http_sd")
             return Page.Text(StatusCodes.Status404NotFound, "Page not found. The targets are at /http_sd?service=NAME.");
-        // Prometheus keeps its targets after an error, and would drop them after an incomplete list.
+        // Return an error rather than an incomplete list. Prometheus keeps its current targets after an error, but drops any target that is
+        // missing from a successful response.
         if (directory.Services is not { } services)
             return Unknown("the services");
         var wanted = request.Query["service"];

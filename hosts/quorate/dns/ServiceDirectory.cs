@@ -1,15 +1,23 @@
 namespace Quorate.Cli.NameServer;
 
-/// <summary>All services of a registry, and the leaders of some elections. Names are case-insensitive, as in DNS.</summary>
+/// <summary>
+/// Looks up the instances of registered services, and the leaders of the elections given by --leader. Names are case-insensitive, as in
+/// DNS.
+/// </summary>
 /// <param name="registry">The registry.</param>
 /// <param name="elections">The elections by name.</param>
 /// <param name="keepsSuspects">Whether to keep returning instances that disappeared simultaneously (--keep-suspects).</param>
 internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<string, LeaderElection> elections, bool keepsSuspects)
 {
-    /// <summary>The most lookups that wait for a server at one time. Further ones fail at once.</summary>
+    /// <summary>
+    /// The maximum number of lookups that may wait for a Quorate server concurrently. Additional lookups fail immediately.
+    /// </summary>
     private const int WaitingMax = 256;
 
-    /// <summary>Shorter than common resolver timeouts, so that resolvers see the failure instead of retrying.</summary>
+    /// <summary>
+    /// How long a lookup waits for a Quorate server. It is shorter than common resolver timeouts, so that resolvers receive SERVFAIL
+    /// instead of timing out and retrying.
+    /// </summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(0.9);
 
     private readonly Lock _gate = new();
@@ -49,11 +57,13 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
         }
     }
 
-    /// <summary>Returns the instances that should get calls; null if they are not known.</summary>
+    /// <summary>
+    /// Returns the given service's instances that should receive traffic, or null if the instance list could not be loaded.
+    /// </summary>
     public Task<IReadOnlyList<ServiceInstance>?> Usable(string service) =>
         Read(service, isOptional: false, view => view.GetUsable(keepsSuspects));
 
-    /// <summary>Returns the instances, ready or not; null if they are not known.</summary>
+    /// <summary>Returns all of the given service's instances, ready or not, or null if the instance list could not be loaded.</summary>
     /// <param name="service">The name of the service.</param>
     /// <param name="isOptional">Whether to treat a service that this client may not read as empty.</param>
     public Task<IReadOnlyList<ServiceInstance>?> Registered(string service, bool isOptional) =>

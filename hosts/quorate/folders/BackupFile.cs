@@ -7,7 +7,7 @@ namespace Quorate.Cli;
 internal sealed class BackupFile : IDisk
 {
     private const int HeaderBytes = BackupReader.HeaderBytes;
-    private const int CopyBytes = 1 << 20, Busy = 16;   // EBUSY
+    private const int CopyBytes = 1 << 20, Busy = 16;   // Busy is the errno value EBUSY.
 
     private readonly Guid _id = Guid.NewGuid();
     private readonly string _path;
@@ -46,7 +46,7 @@ internal sealed class BackupFile : IDisk
 
     /// <summary>Reads a backup.</summary>
     /// <param name="path">The file or pipe; - for standard input.</param>
-    /// <param name="header">The header, if the file is the snapshot of a running member.</param>
+    /// <param name="header">A backup header to prepend, if the file is a running member's raw snapshot, which has none.</param>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
     public static BackupReader Read(string path, byte[]? header = null)
     {
@@ -91,12 +91,14 @@ internal sealed class BackupFile : IDisk
             RandomAccess.Write(_handle, buffer.AsSpan(0, read), HeaderBytes + at);
     }
 
-    /// <summary>Flushes the file, reads it again, and renames it.</summary>
+    /// <summary>Flushes the temporary file, verifies it by reading it back, and renames it to its final name.</summary>
     /// <exception cref="StartRefusedException">The content fails its check, or another file has the name.</exception>
     public BackupSummary Finish()
     {
         FileSync.Flush(_handle, PartPath);
-        _ = FileSync.TryForgetCached(_handle, out _);   // the flush has succeeded, so checking the cached copy is enough
+        // Try to evict the file from the page cache, so that verification reads from disk. If that fails, verifying the cached copy is
+        // enough, because the flush succeeded.
+        _ = FileSync.TryForgetCached(_handle, out _);
         var reading = Read(PartPath);
         if (reading.Summary is not { } summary)
             throw new StartRefusedException($"The new backup was deleted because it could not be restored: {reading.Refusal}");
@@ -134,7 +136,9 @@ internal sealed class BackupFile : IDisk
             SafePaths.Delete(PartPath);
     }
 
-    /// <summary>Deletes the temporary files that killed commands have left for the same name.</summary>
+    /// <summary>
+    /// Deletes temporary .part files, older than an hour, that killed backup commands left behind for the same target path.
+    /// </summary>
     private void DeleteAbandonedParts()
     {
         try

@@ -5,7 +5,7 @@ namespace Quorate.Cli;
 /// <summary>A backup target that is a pipe, device or open descriptor. The backup is first verified in a temporary file.</summary>
 internal sealed partial class BackupPipe : IDisposable
 {
-    /// <summary>The name of standard input and output.</summary>
+    /// <summary>The file name that stands for standard input or standard output.</summary>
     public const string Standard = "-";
 
     private readonly Stream _target;
@@ -25,10 +25,13 @@ internal sealed partial class BackupPipe : IDisposable
         }
     }
 
-    /// <summary>The file to write the backup to first.</summary>
+    /// <summary>The temporary file in which the backup is written and verified before it is sent to the target.</summary>
     public string Draft => Path.Combine(_drafts.FullName, "backup");
 
-    /// <summary>Opens a stream target; null for a regular or new file. If the target is stdout, messages go to stderr instead.</summary>
+    /// <summary>
+    /// Opens the given target if it is a pipe, device or descriptor. Returns null for a regular or new file. If the target is stdout,
+    /// console messages are redirected to stderr, so that they do not corrupt the backup.
+    /// </summary>
     /// <exception cref="StartRefusedException">The target is a terminal, or no temporary directory can be created.</exception>
     public static BackupPipe? Open(string to)
     {
@@ -48,13 +51,13 @@ internal sealed partial class BackupPipe : IDisposable
             throw new StartRefusedException("Standard output is a terminal. Pipe or redirect the backup: --to - | gzip > FILE");
         Console.SetOut(IsStandardOutput("/proc/self/fd/2") ? TextWriter.Null : Console.Error);
         Terminal.Block(descriptor: 1);
-        // Bypass the console stream, which ignores a broken pipe.
+        // Write to descriptor 1 directly. .NET's console stream ignores a broken pipe, so a truncated backup would appear to succeed.
         return new(OperatingSystem.IsWindows()
             ? Console.OpenStandardOutput()
             : new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0));
     }
 
-    /// <summary>Copies the draft to the target.</summary>
+    /// <summary>Copies the verified backup from the temporary file to the target stream.</summary>
     public void Send()
     {
         using var draft = File.OpenRead(Draft);
@@ -62,7 +65,9 @@ internal sealed partial class BackupPipe : IDisposable
         if (_target.CanSeek)
             _target.Seek(0, SeekOrigin.End);
         draft.CopyTo(_target);
-        _ = (_target as FileStream)?.SafeFileHandle;   // reading this property syncs the descriptor's offset with the stream's position
+        // Reading SafeFileHandle makes FileStream move the descriptor's offset to the end of the backup, so that the shell's later writes
+        // do not overwrite it.
+        _ = (_target as FileStream)?.SafeFileHandle;
     }
 
     public void Dispose()

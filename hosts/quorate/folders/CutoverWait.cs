@@ -1,16 +1,24 @@
 namespace Quorate.Cli;
 
-/// <summary>The safety delay of restore, import and export, and their advice on when to start the new servers.</summary>
+/// <summary>
+/// The delay that restore, import and export enforce before the new servers may start, so that old clients have given up their locks and
+/// zxids cannot repeat. Also prints when it is safe to start them.
+/// </summary>
 internal sealed class CutoverWait(bool isSkipped)
 {
-    /// <summary>When the command began. If the operator follows the guides, the old servers have stopped by then.</summary>
+    /// <summary>
+    /// When the command started. The delay is measured from this time, because the guides tell the operator to stop the old servers first.
+    /// </summary>
     public WallTime Began { get; } = Now;
 
     private static WallTime Now => new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
     public static Option<bool> Option() => ValueOption.Flag("--no-wait", "Do not wait; only print when the new servers may be started.");
 
-    /// <summary>Waits out the delay. Commands write the data directory afterwards, so that no server can start on it too early.</summary>
+    /// <summary>
+    /// Waits until the cutover's safety delay has elapsed. Call this before writing the data directory, so that no server can be started on
+    /// it too early.
+    /// </summary>
     public async Task Pass(Cutover cutover, CancellationToken cancel)
     {
         var left = cutover.Wait - TimeSpan.FromMilliseconds(Math.Max(0, Now.Milliseconds - Began.Milliseconds));
@@ -21,9 +29,9 @@ internal sealed class CutoverWait(bool isSkipped)
         await Task.Delay(left, cancel);
     }
 
-    /// <summary>Says when the new servers may start.</summary>
+    /// <summary>Prints when the operator may safely start the new servers.</summary>
     /// <param name="cutover">The cutover.</param>
-    /// <param name="hasAllSessions">Whether the copy has every session that the former servers had when they stopped.</param>
+    /// <param name="hasAllSessions">Whether the copied data contains every session that the old servers had when they stopped.</param>
     public void Print(Cutover cutover, bool hasAllSessions)
     {
         if (!cutover.FollowsClock)

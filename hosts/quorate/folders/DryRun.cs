@@ -2,10 +2,15 @@ using static Quorate.Hosts.Embedded.JvmOptions;
 
 namespace Quorate.Cli;
 
-/// <summary>quorate import --dry-run: says what would not work after a move from ZooKeeper. It writes nothing.</summary>
+/// <summary>
+/// Implements <c>quorate import --dry-run</c>, which reports the settings and data that would not work after migrating from ZooKeeper. It
+/// writes no files.
+/// </summary>
 internal static class DryRun
 {
-    /// <summary>Checks a member by its zoo.cfg. Returns whether everything would work.</summary>
+    /// <summary>
+    /// Checks the ZooKeeper server that the given zoo.cfg describes, and prints any migration problems. Returns true if there are none.
+    /// </summary>
     /// <exception cref="StartRefusedException">The files cannot be imported.</exception>
     public static bool Check(string config, ImportOptions how)
     {
@@ -16,7 +21,8 @@ internal static class DryRun
             Console.WriteLine("Note: No ZooKeeper process was found for this directory, so its JVM options were not checked.");
         var inFile = ZooKeeperFiles.Pairs(config);
         var inJvm = processes.SelectMany(RunningZooKeeper.Properties).Where(static property => IsSetting(property.Key)).ToList();
-        // In ZooKeeper, a zoo.cfg line overrides a JVM property only if the property begins with "zookeeper.".
+        // Report settings whose effective value comes from a JVM option, because Quorate would not see them. A different value in zoo.cfg
+        // wins only if the JVM property's name begins with "zookeeper.".
         foreach (var (key, value) in inJvm)
             if (ConfigKeys.Find(Bare(key)) is not null
                 && !inFile.Exists(pair => Bare(pair.Key) == Bare(key) && (pair.Value == value || key == Prefix + pair.Key)))

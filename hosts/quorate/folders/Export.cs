@@ -61,10 +61,12 @@ internal static class Export
             {
                 using var member = new RunningMember(MemberFolder.OfRunning(source), waitMax);
                 await member.StopWrites(requested: () => mayHaveStoppedWrites = true, cancel);
-                // Print this immediately, so that the operator knows even if the export fails or is killed.
+                // Print this immediately, so that the operator knows that the cluster has stopped even if the export then fails or is
+                // killed.
                 Console.WriteLine("The cluster has stopped permanently and no longer serves clients. If the export fails, run it again.");
             }
-            // Waiting is pointless while the cluster still serves, because its clients' sessions have not begun to time out.
+            // Skip the safety delay if the cluster keeps running. The delay lets the clients' sessions time out, which cannot begin until
+            // it stops.
             var wait = new CutoverWait(isSkipped: noWait || (isRunning && !stopWrites));
             var export = isStopped ? new(StoppedMember.Read(source, logs), wait.Began)
                 : isRunning ? await OfRunning(source, waitMax, wait.Began, cancel)

@@ -3,10 +3,12 @@ namespace Quorate.Cli;
 /// <summary>Replays history from the data directory of a member, which may be running.</summary>
 internal static class FolderHistory
 {
-    /// <summary>Reading is retried, because a running member may delete files concurrently.</summary>
+    /// <summary>
+    /// How many times to try reading the data directory. A read can fail because a running member deletes old files concurrently.
+    /// </summary>
     private const int Attempts = 3;
 
-    /// <summary>Replays the history of a folder, up to an entry that cannot be applied.</summary>
+    /// <summary>Replays the snapshots and journal in the given data directory. Stops early if a log entry cannot be applied.</summary>
     /// <param name="folder">The data folder.</param>
     /// <param name="logs">The folder of the journal.</param>
     /// <param name="create">Creates the inspection for an attempt.</param>

@@ -13,7 +13,9 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     /// <summary>How many records at the end of a segment are shown by default. Corrupt and torn ones are always shown.</summary>
     private const int RecordsShown = 10;
 
-    /// <summary>The size of a read. An unreadable sector fails the whole read, so this is also the precision of its offset.</summary>
+    /// <summary>
+    /// How many bytes are read at a time. A bad sector fails the whole read, so I/O errors are located only to within this many bytes.
+    /// </summary>
     private const int ReadBytes = 64 << 10;
 
     // A journal that is known to be in another directory is not lost, so its absence is not corruption.
@@ -39,7 +41,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             RecordSlot("tail mark", slot.Slot, slot.Condition);
         var journal = Journal(found, newest, namedSegment: marks.MaxBy(static slot => slot.Sequence)!.Segment);
         var snapshots = Snapshots(found, newest);
-        // A missing or truncated segment leaves no corrupt bytes to list.
+        // Report lost log entries separately, because a missing or truncated segment has no corrupt bytes for the scans above to find.
         if (_corruption.Count == 0 && !_isJournalElsewhere && _inspection.Loss is { } loss)
             _corruption.Add(loss);
         List<string> notes = _isJournalElsewhere ? _notes : [.. _inspection.Notes, .. _notes];
@@ -60,7 +62,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var segments = found.FindAll(static it => it.File.Kind == DiskFileKind.Journal);
         var reports = segments.ConvertAll(it =>
             DataFolderReport.Segment(it.File.Number, diskId: 0, Bytes(it.File, SegmentHeader.RecordsAt)) with { Bytes = it.Length });
-        // Without a superblock, use the ids in the headers of the segments.
+        // If no superblock slot is valid, take the disk id from the first valid journal segment header.
         var diskId = newest?.State.DiskId ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.Preamble.Header.DiskId ?? 0;
         var classifier = new JournalClassifier(
             reports, newest?.State.FirstSegment ?? 0, namedSegment, _inspection.State?.Index ?? LogIndex.Zero, _inspection.TornAt);
@@ -216,7 +218,10 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             record.BodyBytes);
     }
 
-    /// <summary>Returns an entry kind's display name. Scripts parse it from the JSON, so it stays stable if the enum is renamed.</summary>
+    /// <summary>
+    /// Returns the name of a log entry's kind. NoOp is printed as "Open", because scripts parse these names from the JSON output, so they
+    /// must not change when an enum member is renamed.
+    /// </summary>
     private static string KindOf(CommandReport? command) => command?.Kind switch
     {
         null => "?",

@@ -5,10 +5,15 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Cli;
 
-/// <summary>quorate import --follow: passes the logs of a running ZooKeeper to a member, which serves once it has taken over.</summary>
+/// <summary>
+/// Implements <c>quorate import --follow</c> for live migration. It tails a running ZooKeeper server's transaction logs into a Quorate
+/// member, which starts serving clients once it takes over from ZooKeeper.
+/// </summary>
 internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
 {
-    /// <summary>The number of imports that may fail in a row. ZooKeeper can purge or truncate files while they are read.</summary>
+    /// <summary>
+    /// How many times to try reading ZooKeeper's files. An attempt can fail because the running ZooKeeper purges or truncates them.
+    /// </summary>
     private const int Attempts = 3;
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10), AppendInterval = TimeSpan.FromMilliseconds(1);
@@ -18,7 +23,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
     private ZooKeeperFiles _source = null!;
     private ZooKeeperTail _tail = null!;
 
-    /// <summary>Follows, takes over and serves. Returns the exit code.</summary>
+    /// <summary>Tails ZooKeeper's logs until the takeover, and then runs as a normal server. Returns the exit code.</summary>
     public async Task<int> Run(Action<ILoggingBuilder> log, CancellationToken cancel)
     {
         while (true)
@@ -32,7 +37,9 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             }
     }
 
-    /// <summary>Tells the running import --follow process to take over, by creating its command file.</summary>
+    /// <summary>
+    /// Tells the running <c>import --follow</c> process to take over from ZooKeeper, by creating the trigger file that it polls for.
+    /// </summary>
     /// <exception cref="StartRefusedException">No follower is ready.</exception>
     public static void TakeOver(ServerOptions options)
     {
@@ -70,14 +77,15 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             throw new StartRefusedException(import.Failure!);
     }
 
-    /// <summary>Reads the files of a ZooKeeper server that may be running, and prints the notes.</summary>
+    /// <summary>Reads the snapshot and logs of a ZooKeeper server that may be running, and prints any warnings about the data.</summary>
     /// <exception cref="StartRefusedException">They cannot be imported.</exception>
     public static FolderImport Read(ZooKeeperFiles source, ImportOptions options)
     {
         for (var attempt = 1; ; attempt++)
             try
             {
-                // A running server has no log after its newest snapshot until it writes again.
+                // Accept a snapshot that no log follows, because a running ZooKeeper does not create the next log file until its next
+                // write.
                 var import = source.Read(options with { TrustSnapshot = true });
                 if (import.Refusal is { } refusal)
                     throw new StartRefusedException(refusal);
@@ -100,11 +108,13 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
                 + $"start quorate serve, and run this on another member: quorate members replace {_options.Settings.Id}");
         Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: "
             + $"quorate import --take-over {DataFolder.Quoted(_options.ConfigFile!)}");
-        // The client port acts as a lock: while this process has it bound, ZooKeeper cannot start here.
+        // Keep tailing until a takeover is requested and the client port can be bound. The port acts as a lock: while this process holds
+        // it, ZooKeeper cannot start here again.
         string? reported = null;
         while ((File.Exists(_takeover.Command) ? server.TryBind() : "") is { } taken)
         {
-            // The command file was deleted. Restart the server, which is the only way to release any ports it has already bound.
+            // The operator canceled the takeover by deleting its trigger file. Restart the server, which is the only way to release any
+            // ports that it has already bound.
             if (taken.Length == 0 && reported is not null)
                 throw new InterruptedException("The takeover was canceled");
             if (taken.Length > 0 && taken != reported)
@@ -112,7 +122,8 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             await Task.Delay(LookInterval, cancel);
             await CatchUp(server, hasEnded: false, cancel);
         }
-        // A stopping ZooKeeper closes its ports before its log, so wait for it to exit. A new one now fails before it opens a log.
+        // A stopping ZooKeeper closes its ports before its log, so wait for the process to exit before reading the final transactions. A
+        // restarted ZooKeeper cannot append any, because it fails to bind the port before it opens a log.
         var ending = _source.Processes();
         ending.ForEach(static process => Console.WriteLine($"Waiting for ZooKeeper (process {process}) to exit."));
         for (; ending.Count > 0; ending = [.. ending.Intersect(_source.Processes())])
@@ -153,7 +164,10 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             await Task.Delay(AppendInterval, cancel);
     }
 
-    /// <summary>Stops the server and restarts the import, for example if its copy no longer matches ZooKeeper's files.</summary>
+    /// <summary>
+    /// Thrown to stop the server and restart the import from scratch, for example when the imported data no longer matches ZooKeeper's
+    /// files.
+    /// </summary>
 #pragma warning disable CA1032, CA1064 // Only this class throws and catches it.
     private sealed class InterruptedException(string message) : Exception(message);
 #pragma warning restore CA1032, CA1064

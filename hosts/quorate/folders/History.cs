@@ -3,7 +3,9 @@ using Command = System.CommandLine.Command;
 
 namespace Quorate.Cli;
 
-/// <summary>quorate history: tells from the data folder of a member what happened to a znode, and who held a lock.</summary>
+/// <summary>
+/// Implements <c>quorate history</c>, which reads a member's data directory to show a znode's past changes and lock holders.
+/// </summary>
 internal static class History
 {
     public static Command Command()
@@ -24,7 +26,8 @@ internal static class History
         {
             var znode = parsed.GetRequiredValue(path);
             var place = parsed.GetValue(folder);
-            // The directory may be a copy, so ignore a zoo.cfg inside it, which would point to the original.
+            // The directory may be a copy of a data directory. Ignore any zoo.cfg inside it, because that file would point to the original
+            // directory.
             var (dir, journal) = MemberFolder.FindData(place, isOption: true);
             var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
             using var output = new DataOutput(parsed.GetValue(json));
@@ -119,7 +122,10 @@ internal static class History
         _ => "",
     };
 
-    /// <summary>Returns the beginning of data as text, without characters that could change the terminal.</summary>
+    /// <summary>
+    /// Returns a short text preview of znode data. Control characters are replaced, so that the data cannot inject terminal escape
+    /// sequences.
+    /// </summary>
     private static string Text(byte[] data)
     {
         const int Shown = 60;

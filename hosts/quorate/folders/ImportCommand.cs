@@ -79,7 +79,8 @@ internal static class ImportCommand
         NewFolder.Write(folder, first => import.Begin(SecureRandom.Next(), cutover, first), import.Completed);
         if (!import.IsDurable)
             return NewFolder.Fail(folder, import.Failure, "imported");
-        // Record the last imported zxid. If ZooKeeper runs here again, Quorate must not start without its new writes.
+        // For an in-place import, record the last imported zxid. If ZooKeeper later runs in this directory again and accepts writes,
+        // Quorate can then refuse to start instead of silently losing them.
         if (folder.Path == files.DataDir)
             new TakeoverFiles(folder.Path, folder.LogPath).Commit(import.Summary!.LastZxid);
         Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);
@@ -101,7 +102,10 @@ internal static class ImportCommand
         return members.Length == 1 ? members[0] : Newest(members);
     }
 
-    /// <summary>Returns the member with the newest data, in ZooKeeper's own order. Refuses members of different ensembles.</summary>
+    /// <summary>
+    /// Returns the ZooKeeper member with the most recent data, compared as in ZooKeeper's leader election. Throws if the members' logs
+    /// conflict, which means that they belong to different clusters.
+    /// </summary>
     private static ZooKeeperFiles Newest(ZooKeeperFiles[] members)
     {
         var histories = Array.ConvertAll(members, static member => member.History());
@@ -117,7 +121,7 @@ internal static class ImportCommand
         return members[Array.IndexOf(histories, newest)];
     }
 
-    /// <summary>Prints what the operator should know about the data.</summary>
+    /// <summary>Prints the import's warnings, and the ACL identities that clients will not be able to use.</summary>
     public static void PrintNotes(ImportSummary summary)
     {
         foreach (var note in summary.Notes)
@@ -130,7 +134,7 @@ internal static class ImportCommand
     /// <param name="from">The data folder of ZooKeeper.</param>
     /// <param name="to">The new data folder.</param>
     /// <param name="config">
-    /// The configuration that names this folder and everything else that the server needs; null if there is none.
+    /// The zoo.cfg to suggest for <c>quorate serve</c>; null if no config file points to the new data directory.
     /// </param>
     private static void Print(ImportSummary summary, string from, string to, string? config)
     {

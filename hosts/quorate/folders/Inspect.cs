@@ -59,7 +59,8 @@ internal static class Inspect
         RefuseEmpty(folder, logFolder);
         RefuseLocked(folder, logFolder);
         var report = reader.Read();
-        // No lock is held, since it would prevent a server from starting. So check that no server started during the read.
+        // This command does not lock the data directory, because that would prevent a server from starting. So check again that no server
+        // started while the files were being read.
         RefuseLocked(folder, logFolder);
         if (json)
             Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));

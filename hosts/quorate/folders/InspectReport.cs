@@ -2,8 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace Quorate.Cli;
 
-// The output of inspect as data. --json writes it unchanged; the tables show the same. Numbers that serve as ids (zxids, sessions, digests,
-// chain values) are text, in the format of the logs and the four-letter words.
+// The data model of quorate inspect, from which both the --json output and the tables are generated. Identifiers (zxids, session ids,
+// digests and chain checksums) are strings, formatted as in the server log and in four-letter command output.
 
 /// <summary>The content of a data folder.</summary>
 internal sealed record InspectReport(
@@ -23,15 +23,20 @@ internal sealed record SlotContent(
 /// <summary>A snapshot to which the superblock refers, and the last entry that it contains.</summary>
 internal sealed record PointerView(ulong Number, ulong Index, uint Term, string Chain);
 
-/// <summary>A slot of the tail mark. Only a valid one has content.</summary>
+/// <summary>
+/// One slot of the tail mark file, which records how far the journal was flushed. The position fields are meaningful only if the slot is
+/// valid.
+/// </summary>
 internal sealed record MarkView(int Slot, string Condition, ulong Sequence, ulong Index, uint Term, string Chain, ulong Segment);
 
-/// <summary>A journal segment. The list of records may be incomplete.</summary>
+/// <summary>
+/// A journal segment. Without --records, <paramref name="Records"/> lists only the last few records and any corrupt or torn ones.
+/// </summary>
 internal sealed record SegmentView(
     ulong Number, string File, long Bytes, string Header, ulong FirstIndex, ulong Marked, int RecordCount,
     IReadOnlyList<RecordView> Records);
 
-/// <summary>A record, or a range of bytes that contains none.</summary>
+/// <summary>A journal record, or a range of bytes in a segment that is not a valid record.</summary>
 internal sealed record RecordView(
     long Offset, long Bytes, string Condition, ulong Index, uint Term, string? Time, string Kind, string? Op, string? Session,
     ulong Sequence, string Path, int BodyBytes);

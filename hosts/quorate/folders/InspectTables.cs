@@ -6,7 +6,7 @@ namespace Quorate.Cli;
 /// <summary>Prints an <see cref="InspectReport"/> as tables.</summary>
 internal static class InspectTables
 {
-    /// <summary>The width of output to a file or a pipe, enough for all tables except those with long paths.</summary>
+    /// <summary>The table width used when output is redirected. It fits every table unless znode paths are long.</summary>
     private const int WidthOfPipes = 200;
 
     public static void Write(InspectReport report)

@@ -1,13 +1,14 @@
 namespace Quorate.Cli;
 
-/// <summary>Writes the first files of a data folder, for an import or a restore.</summary>
+/// <summary>Writes the initial files of a new data directory, for an import or a restore.</summary>
 internal static class NewFolder
 {
     private const int Failed = 2;
 
     /// <summary>Reports that the data directory could not be written. Returns the exit code.</summary>
     public static int Fail(DataFolder folder, string? failure, string done) => CommandLines.Fail(
-        Regex.Replace(failure ?? "The data directory could not be written.", "[,.] [Tt]hen start the server again", "")   // no server ran
+        // Remove the error's advice to restart the server, because no server is running during an import or restore.
+        Regex.Replace(failure ?? "The data directory could not be written.", "[,.] [Tt]hen start the server again", "")
         + $" Nothing was {done}; delete what was written to {folder.Path}, and run the command again.", Failed);
 
     /// <summary>Runs an import's or restore's disk requests to completion, including follow-up requests.</summary>

@@ -78,7 +78,8 @@ internal static class Snapshot
                 Write(ReadStopped(folder, logs ?? dataLogDir, replacesFile: pipe is null && File.Exists(to)), file);
             var summary = file.Finish();
             pipe?.Send();
-            // If root wrote the backup into a directory of the server's user, give that user the file. They can read the data anyway.
+            // If root wrote the backup into a directory owned by the server's user, make that user the file's owner. This exposes nothing,
+            // because the user can already read the data directory.
             if (pipe is null && FileStatus.Of(Path.GetDirectoryName(Path.GetFullPath(to))!)?.Owner is { } owner and not 0
                 && owner == FileStatus.Of(folder)?.Owner)
                 FolderAccess.Inherit(to, isShared: false);
@@ -109,7 +110,8 @@ internal static class Snapshot
         file.CopySnapshot(DiskFiles.PathOf(new(DiskFileKind.Snapshot, ready.Snapshot), folder, folder));
     }
 
-    // A nightly job must not overwrite the last good backup with the remains of a corrupt directory.
+    // If the data directory has lost entries, refuse to replace an existing backup. A nightly job would otherwise overwrite the last good
+    // backup with incomplete data.
     private static FolderInspection ReadStopped(string folder, string? logs, bool replacesFile)
     {
         var inspection = StoppedMember.Read(folder, logs, acceptsLoss: true);

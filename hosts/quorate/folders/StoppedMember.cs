@@ -3,10 +3,12 @@ namespace Quorate.Cli;
 /// <summary>Reads the data folder of a stopped member.</summary>
 internal static class StoppedMember
 {
-    /// <summary>The message for a missing journal. Without it, the newest snapshot could be mistaken for the newest state.</summary>
+    /// <summary>
+    /// The error message for a missing journal. This is an error because the latest snapshot alone would silently omit all later writes.
+    /// </summary>
     public const string NoJournal = $"The journal is not in this directory. {NameJournal}";
 
-    /// <summary>The instruction for the operator.</summary>
+    /// <summary>The part of an error message that tells the operator how to specify the journal directory.</summary>
     public const string NameJournal = "Specify its location: --dataLogDir DIR.";
 
     private const string IfJournalIsLost =
@@ -27,7 +29,8 @@ internal static class StoppedMember
             throw new StartRefusedException($"{folder} contains no Quorate data.");
         var inspection = new FolderInspection { AcceptsLoss = acceptsLoss };
         new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
-        // No lock is held, since it would prevent a server from starting. So check that no server started during the read.
+        // This command does not lock the data directory, because that would prevent a server from starting. So check that no server started
+        // while the files were being read.
         if (DataFolder.HolderOf(folder) is { } holder)
             throw new StartRefusedException($"{folder} is now in use by {holder}. Run the command again.");
         if (logs is null && LacksJournal(inspection, found))
@@ -46,7 +49,9 @@ internal static class StoppedMember
         return inspection;
     }
 
-    /// <summary>Whether the member has a journal, but none of its files was found.</summary>
+    /// <summary>
+    /// Returns whether the member is known to have written a journal, but no journal segment or tail mark file was found.
+    /// </summary>
     public static bool LacksJournal(FolderInspection inspection, List<(DiskFile File, long Length)> found) =>
         inspection.HasJournal && !found.Exists(static it => it.File.Kind is DiskFileKind.Journal or DiskFileKind.TailMark);
 }

@@ -1,6 +1,8 @@
 namespace Quorate.Cli;
 
-/// <summary>A folder of scheduled backups, which are named by their time. Files with other names are never deleted.</summary>
+/// <summary>
+/// Manages a directory of scheduled backups, each named with its timestamp. Retention never deletes files with other names.
+/// </summary>
 internal static partial class BackupFolder
 {
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromMinutes(5);
@@ -10,7 +12,8 @@ internal static partial class BackupFolder
     /// <exception cref="StartRefusedException">The member has made no backup. The message says why.</exception>
     public static async Task Add(string folder, string dataDir, int keep, CancellationToken cancel)
     {
-        // Every run uses the same draft name, so that BackupFile cleans up the temporary files of killed runs.
+        // Write every backup under the same name and rename it afterwards. BackupFile cleans up temporary files left by killed runs only if
+        // they had the same target name.
         var draft = Path.GetFullPath(Path.Combine(folder, "draft"));
         using (var file = new BackupFile(draft, replaces: true))
         {

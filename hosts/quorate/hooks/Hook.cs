@@ -2,7 +2,10 @@ using System.Security.Cryptography;
 
 namespace Quorate.Cli;
 
-/// <summary>quorate hook: helper commands for the image, the Helm chart and the compose file, since the image has no shell.</summary>
+/// <summary>
+/// Implements <c>quorate hook</c>: helper commands for the container image, Helm chart and Compose file. They replace shell scripts,
+/// because the image has no shell.
+/// </summary>
 /// <remarks>They are not a stable interface, so the help does not list them.</remarks>
 internal static class Hook
 {
@@ -44,12 +47,13 @@ internal static class Hook
         return new(Name) { members, backUp, find, retire, secret, lives, serves };
     }
 
-    /// <summary>Returns the time in UTC for the name of a file. Such names sort by time.</summary>
+    /// <summary>Returns the current UTC time formatted for a file name, so that file names sort chronologically.</summary>
     public static string Timestamp() => DateTime.UtcNow.ToString("yyyy-MM-dd-HHmmss", CultureInfo.InvariantCulture);
 
     private static async Task CheckHealth(bool mustServe, CancellationToken cancel)
     {
-        // An importer has no control socket until it has taken over.
+        // Treat a running "import --follow" as alive without querying it, because it has no control socket until it takes over from
+        // ZooKeeper.
         if (!mustServe && ContainerFolders.FindOnly() is { } folder && new TakeoverFiles(folder, folder).IsFollowing)
             return;
         using var member = new RunningMember(MemberFolder.OfRunning(place: null), TimeSpan.Zero);

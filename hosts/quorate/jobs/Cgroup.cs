@@ -11,13 +11,17 @@ internal sealed record Cgroup(string Folder, bool HidesLimit)
 
     private static readonly string[] Mounts = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
-    /// <summary>The files that runtimes read from their own cgroup to size heaps and pools. A child cgroup would not have them.</summary>
+    /// <summary>
+    /// The cgroup files that runtimes such as the JVM read to size their heaps and thread pools. A program in a child cgroup would not see
+    /// these limits.
+    /// </summary>
     private static readonly string[] Limits = ["memory.max", "memory.high", "cpu.max"];
 
     public static Cgroup Of(string job)
     {
         var own = Array.Find(UnixProcess.ReadOrEmpty("/proc/self/cgroup").Split('\n'), static line => line is ['0', ':', ':', ..])?[3..];
-        // In a container, the mount may show another part of the hierarchy than the path assumes.
+        // Verify that the directory really lists this process. In a container, the cgroup mount may expose a different subtree than the
+        // path in /proc/self/cgroup refers to.
         var parent = Mounts.Select(mount => mount + own).FirstOrDefault(
             static folder => UnixProcess.ReadOrEmpty($"{folder}/cgroup.procs").Split('\n').Contains($"{Environment.ProcessId}"));
         bool IsSet(string limit) => UnixProcess.ReadOrEmpty($"{parent}/{limit}") is [>= '0' and <= '9', ..];
@@ -27,7 +31,8 @@ internal sealed record Cgroup(string Folder, bool HidesLimit)
     /// <summary>Moves this process into the cgroup, if permitted, so that its next children start there.</summary>
     public void Enter() => Try(() =>
     {
-        // Remove cgroups left by jobs whose processes were all killed together. Linux refuses to remove one that is in use.
+        // Remove cgroups left behind by earlier jobs that were killed before they could clean up. This is safe, because Linux refuses to
+        // remove a cgroup that still has processes.
         foreach (var other in Directory.GetParent(Folder)!.GetDirectories($"{Prefix}*"))
             if (other.LastWriteTimeUtc < DateTime.UtcNow.AddMinutes(-1))
                 Try(other.Delete);
@@ -42,7 +47,7 @@ internal sealed record Cgroup(string Folder, bool HidesLimit)
     /// <summary>Moves this process back to the parent cgroup.</summary>
     public void Leave() => Try(() => File.WriteAllText($"{Folder}/../cgroup.procs", "0"));
 
-    /// <summary>Kills its processes. Linux can do that since 5.14.</summary>
+    /// <summary>Kills all processes in the cgroup. This needs Linux 5.14 or later, and does nothing on older kernels.</summary>
     public void Kill() => Try(() => File.WriteAllText($"{Folder}/cgroup.kill", "1"));
 
     /// <summary>Removes the empty cgroup, and any child cgroups that the job created.</summary>

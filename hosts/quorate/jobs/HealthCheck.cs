@@ -12,7 +12,10 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
     /// <summary>How long failed checks go unreported while the program is starting.</summary>
     private static readonly TimeSpan SilentStart = TimeSpan.FromSeconds(30);
 
-    /// <summary>Checks until it is cancelled, and reports each change. At first the check counts as failed.</summary>
+    /// <summary>
+    /// Runs the health check periodically until cancelled, and calls <paramref name="changed"/> when the result changes. The program counts
+    /// as unhealthy until its first check passes.
+    /// </summary>
     public async Task Run(Action<bool> changed, CancellationToken cancel)
     {
         using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };

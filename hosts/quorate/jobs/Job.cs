@@ -1,6 +1,9 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>One run of a program and its descendants, as seen by the holder: the process that has the session.</summary>
+/// <summary>
+/// Runs a program and its descendants for <c>quorate lock</c>, <c>elect</c> or <c>register</c>. This class runs in the holder: the process
+/// that owns the ZooKeeper session.
+/// </summary>
 /// <remarks>
 /// A <see cref="JobGuard"/> starts the program, and terminates it in time if the holder is suspended or killed. The holder kills the
 /// process tree itself if the guard is killed or late. The guard starts before the lock is acquired, so that it can also close the session
@@ -17,8 +20,8 @@ internal sealed class Job : IAsyncDisposable
     private readonly ProcessTree _tree;
     private readonly JobLink _link;
 
-    /// <summary>Starts the guard.</summary>
-    /// <param name="sessionArguments">The options with which the guard reaches the servers.</param>
+    /// <summary>Starts the guard process, which later launches and supervises the program.</summary>
+    /// <param name="sessionArguments">The connection options that the guard uses to reach the servers.</param>
     public Job(IEnumerable<string> sessionArguments)
     {
         UnixProcess.OwnProcFiles();
@@ -47,12 +50,14 @@ internal sealed class Job : IAsyncDisposable
         const int count = 4;
         AppContext.SetData("System.Threading.ThreadPool.ThreadsToKeepAlive", $"{count}");
         if (!ThreadPool.SetMinThreads(count, 1) || !ThreadPool.SetMaxThreads(count, 1))
-            return;   // the environment has fixed the pool size
+            return;   // The pool size is fixed by runtime configuration, such as an environment variable.
         using var started = new Barrier(count);
         Task.WaitAll(Enumerable.Range(0, count).Select(_ => Task.Run(() => started.SignalAndWait())).ToArray());
     }
 
-    /// <summary>Names the session that the guard closes if this process is killed.</summary>
+    /// <summary>
+    /// Sends the session's id and password to the guard process, so that it can close the session if this process is killed.
+    /// </summary>
     public void Guard(QuorateSession session) => _link.Send("session", session.Id.Value, Convert.ToHexString(session.SessionPassword.Span));
 
     /// <inheritdoc cref="Supervisor.Checked"/>
@@ -64,7 +69,7 @@ internal sealed class Job : IAsyncDisposable
     /// <summary>Terminates the program, because the servers rejected its service registration.</summary>
     public void Refused() => _link.Send("refused");
 
-    /// <summary>Runs the program, and returns when its whole tree is gone.</summary>
+    /// <summary>Runs the program, and returns once it and all its descendants have exited.</summary>
     /// <param name="command">The program and its arguments.</param>
     /// <param name="times">The grace periods for stopping it.</param>
     /// <param name="signals">The signals to pass on.</param>
@@ -87,7 +92,8 @@ internal sealed class Job : IAsyncDisposable
         _link.Send(
             "start", UnixProcess.RawArguments(command), Array.ConvertAll(variables, UnixProcess.Raw),
             UnixProcess.CallerBlocks, times.Grace, times.LeaseGrace, times.KillAfter, times.Drain);
-        // The guard gets one check interval to kill the tree. This process uses the rest of the kill margin as a fallback.
+        // The guard process must kill the program KillMargin before the lease expires. If it has not finished one CheckInterval later, this
+        // process does the killing itself, within the rest of the margin.
         bool IsGuardLate() => JobLink.Now >= leaseEnd - Supervisor.KillMargin + CheckInterval;
         for (var over = Task.WhenAny(_ended.Task, _guardEnded.Task); !over.IsCompleted && !IsGuardLate(); SendLease())
         {
@@ -99,9 +105,11 @@ internal sealed class Job : IAsyncDisposable
         if (!_ended.Task.IsCompleted)
             await KillTree();
         if (hadTerminal)
-            UnixProcess.InheritTerminal(JobControl.ForegroundGroup);   // a killed program cannot restore the terminal's foreground group
+            // Take the terminal back, because a killed program cannot restore the foreground process group itself.
+            UnixProcess.InheritTerminal(JobControl.ForegroundGroup);
         signals.PassTo(null);
-        // Ignore a report made after the wait ended: the guard would mistake a kill by this process for the program exiting by itself.
+        // Trust the guard's exit report only if it predates the end of the wait loop. After that, this process may have killed the program,
+        // which the guard would misreport as the program exiting on its own.
         return _ended.Task.IsCompleted && await _ended.Task is var (code, wasStopped, reportedAt) && reportedAt <= overAt
             ? (code, wasStopped) : (InterruptSignal.Signalled + UnixProcess.Kill, isLate);
 
@@ -110,14 +118,15 @@ internal sealed class Job : IAsyncDisposable
             if (held is not var (lease, client))
                 return;
             var end = lease.MayAct ? lease.Handle.Deadline : Instant.Origin;
-            // The clocks are read in this order, so that a pause between them shortens the lease.
+            // Convert the deadline to the clock shared with the guard. Read JobLink.Now before client.Now, so that a pause between the two
+            // reads can only shorten the lease, never extend it.
             if (end != deadline)
                 _link.Send("lease", leaseEnd = JobLink.Now + (end - client.Now));
             deadline = end;
         }
     }
 
-    /// <summary>Lets the guard end without closing the session.</summary>
+    /// <summary>Tells the guard process to exit without closing the session, and waits for it.</summary>
     public async ValueTask DisposeAsync()
     {
         _link.Send("done");
@@ -134,7 +143,7 @@ internal sealed class Job : IAsyncDisposable
             UnixProcess.Signal(_tree.Root, UnixProcess.Continue);
     }
 
-    /// <summary>Kills the guard and the tree, and waits until they are gone.</summary>
+    /// <summary>Kills the guard process, the program and all their descendants, and waits until they have exited.</summary>
     private async Task KillTree()
     {
         var supervisor = new Supervisor();
@@ -146,7 +155,7 @@ internal sealed class Job : IAsyncDisposable
             await Task.Delay(CheckInterval);
         }
         while (_tree.Reap() && !_tree.AreOnlySiblingsLeft);
-        await _guardEnded.Task;   // its last message may be on the way
+        await _guardEnded.Task;   // Wait for the guard's socket to close, because its exit report may still be unread.
         _cgroup.Remove();
     }
 

@@ -57,7 +57,10 @@ internal static class JobCommands
         return command;
     }
 
-    /// <summary>Acquires a lease and runs the program under it, again and again until the program ends by itself.</summary>
+    /// <summary>
+    /// Acquires the lock or leadership, and runs the program while holding it. If it is lost, the program is stopped and the cycle repeats,
+    /// until the program exits on its own.
+    /// </summary>
     private sealed class Holder(JobOptions options, ParseResult parsed, SignalRelay signals, string path, Acquire acquire)
     {
         private const int HolderBytesMax = 200;
@@ -65,7 +68,8 @@ internal static class JobCommands
         private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
         private static readonly TimeSpan SilentWait = TimeSpan.FromMilliseconds(200);
 
-        private bool _reportsWait = !Console.IsErrorRedirected;   // only once, and only on a terminal: cron mails all output
+        // Print the "waiting for" message only once, and only on a terminal, because cron emails any output.
+        private bool _reportsWait = !Console.IsErrorRedirected;
 
         public async Task<int> Run(TimeSpan timeout, TimeSpan hold, bool isOnce)
         {
@@ -83,7 +87,7 @@ internal static class JobCommands
                             + "stop a program in time. Raise their maxSessionTimeout.");
                     await using var lease = await WaitForTurn(client, Remaining(timeout, waited), cancel);
                     if (lease is null)
-                        return JobOptions.TimedOut;   // silently, because cron mails all output
+                        return JobOptions.TimedOut;   // Print nothing, because cron would email the message.
                     var held = Stopwatch.StartNew();
                     var times = JobTimes.UnderLease(client.SessionTimeout, parsed.GetValue(options.KillAfter));
                     var (code, wasStopped) = await job.Run(parsed.GetRequiredValue(options.Program), times, signals, (lease, client));
@@ -108,7 +112,9 @@ internal static class JobCommands
                 }
         }
 
-        /// <summary>Acquires the lease; null after the timeout. On a terminal, prints the current holder during the first wait.</summary>
+        /// <summary>
+        /// Waits for the lock or leadership, and returns null on timeout. On a terminal, the first wait also prints who currently holds it.
+        /// </summary>
         private async Task<Lease?> WaitForTurn(QuorateSession client, TimeSpan timeout, CancellationToken cancel)
         {
             var acquiring = acquire(client, path, timeout, cancel).AsTask();
@@ -117,7 +123,7 @@ internal static class JobCommands
             if (await Task.WhenAny(acquiring, Task.Delay(SilentWait, CancellationToken.None)) == acquiring)
                 return await acquiring;
 
-            // The lookup must delay neither the program nor the timeout.
+            // Look up the current holder concurrently, so that a slow lookup delays neither the program's start nor the timeout.
             var lookup = ReadHolder(client);
             if (await Task.WhenAny(acquiring, lookup) == lookup && await lookup is { } holder)
             {
@@ -127,7 +133,9 @@ internal static class JobCommands
             return await acquiring;
         }
 
-        /// <summary>Returns the description in the current holder's znode; null if this session is the holder, or none is known.</summary>
+        /// <summary>
+        /// Returns the lock holder's name, taken from its znode's data. Returns null if the holder is this session or cannot be determined.
+        /// </summary>
         private async Task<string?> ReadHolder(QuorateSession client)
         {
             const string Unnamed = "another client";
@@ -143,7 +151,8 @@ internal static class JobCommands
             }
             catch (QuorateException e)
             {
-                return e.Code == ErrorCode.NoAuth ? Unnamed : null;   // the wait itself reports any error that matters
+                // This lookup is only informational. The concurrent acquire call reports any error that matters.
+                return e.Code == ErrorCode.NoAuth ? Unnamed : null;
             }
         }
 

@@ -1,6 +1,9 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>Makes shell job control behave as if the guard, the program's parent, had stayed in the holder's process group.</summary>
+/// <summary>
+/// Keeps shell job control, such as Ctrl-Z and fg, working for the program even though its parent (the guard process) has left the process
+/// group of the quorate process that owns the session (the holder).
+/// </summary>
 /// <remarks>
 /// Terminal stop signals do not affect an <i>orphaned</i> process group: one in which no process has its parent in another group of the
 /// same session. The guard therefore stays in the terminal's session, so that a group created by the program, as by timeout(1), is not
@@ -17,7 +20,10 @@ internal sealed class JobControl : IDisposable
     public const ulong Stops = 0b111 << 19;   // the set of SIGTSTP, SIGTTIN and SIGTTOU
     private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5, Foreground = 6, Flags = 7;
 
-    /// <summary>The helper shell's script. It clears the pending signals named on each input line by setting them to ignored.</summary>
+    /// <summary>
+    /// The helper shell's script. Each input line lists signals to clear from the shell's pending set, which the script does by ignoring
+    /// them.
+    /// </summary>
     private const string Discard = "while read -r signals; do trap : $signals; trap '' $signals; done";
 
     private static readonly TimeSpan DiscardWaitMax = TimeSpan.FromMilliseconds(20);
@@ -27,10 +33,13 @@ internal sealed class JobControl : IDisposable
     private ulong _pending;
     private bool _wasStopped;
 
-    /// <summary>The process group in the foreground of the terminal of this process; -1 without a terminal.</summary>
+    /// <summary>The foreground process group of this process's controlling terminal; -1 if it has no terminal.</summary>
     public static int ForegroundGroup => JobLink.Number(StatOf("self")[Foreground]);
 
-    /// <summary>Returns whether a process is alive and not exiting (PF_EXITING). Children are reparented before it is a zombie.</summary>
+    /// <summary>
+    /// Returns whether the given process exists and is neither a zombie nor exiting. PF_EXITING must be checked too, because Linux
+    /// reparents a process's children before it becomes a zombie.
+    /// </summary>
     public static bool IsLiving(int process) =>
         StatOf($"{process}") is [_, not "Z", ..] stat && (uint.Parse(stat[Flags], CultureInfo.InvariantCulture) & 4) == 0;
 
@@ -43,13 +52,17 @@ internal sealed class JobControl : IDisposable
         if (Of(Read()) is [_, ..] all)
             _member!.Send(string.Join(' ', all));
         var taken = Of(_pending & ~known);
-        // Wait for the helper shell to discard the signals. While one is still pending, a repeat of it would go unnoticed.
+        // Wait for the helper shell to clear these signals. Linux merges a signal with an identical pending one, so until then a second
+        // delivery would go unnoticed.
         SpinWait.SpinUntil(() => taken is [] || (Read() & UnixProcess.SetOf(taken)) == 0, DiscardWaitMax);
         _pending &= known | Stops | UnixProcess.SetOf(taken);
         return taken;
     }
 
-    /// <summary>Leaves the holder's process group. /proc shows that group as 0 if it is outside the PID namespace.</summary>
+    /// <summary>
+    /// Moves this guard process into its own process group. Starts a new session instead if job control cannot be emulated: there is no
+    /// helper shell or terminal, or the current group is outside the PID namespace (shown as 0 in /proc).
+    /// </summary>
     public void LeaveGroup()
     {
         if (_member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
@@ -57,7 +70,8 @@ internal sealed class JobControl : IDisposable
     }
 
     /// <summary>
-    /// Rejoins the holder's group, sends it the signals, and calls setsid. Rejoining is required: setsid fails for a group leader.
+    /// Moves this guard process into a new session. It first rejoins its original process group, because setsid fails for a group leader,
+    /// and sends the given signals to that group.
     /// </summary>
     public void LeaveSession(params int[] signals)
     {
@@ -66,7 +80,10 @@ internal sealed class JobControl : IDisposable
         UnixProcess.EnterNewSession();
     }
 
-    /// <summary>Returns SIGSTOP or SIGCONT if the signals last taken show that job control has stopped or continued the holder.</summary>
+    /// <summary>
+    /// Returns SIGSTOP if job control has suspended the parent quorate process since the last call, SIGCONT if it has resumed it, and
+    /// otherwise null. Call <c>TakeSignals</c> first.
+    /// </summary>
     public int? Follow()
     {
         var holder = (_pending & Stops) != 0 ? StatOf(_own[Parent]) : [];

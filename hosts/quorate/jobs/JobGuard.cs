@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>quorate guard: the parent of a program, which carries out the decisions of a <see cref="Supervisor"/>.</summary>
+/// <summary>
+/// Implements <c>quorate guard</c>, the helper process that runs the user's program as its child. It starts, signals and kills the program
+/// as a <see cref="Supervisor"/> decides, even if the quorate process that owns the session (the holder) dies.
+/// </summary>
 /// <remarks>
 /// The program starts in the holder's process group, as under flock(1), so the terminal and job control work. The guard then leaves that
 /// group, and has a different name, so that Ctrl-Z, group signals and <c>pkill -9 quorate</c> miss it. A service instance starts in a new
@@ -16,8 +19,8 @@ internal sealed class JobGuard : IDisposable
     private const int CannotRun = 126, NotFound = 127;
 
     /// <summary>
-    /// A script that kills the process tree if the guard dies, since the holder may die too. It finds the processes by an environment
-    /// variable.
+    /// A watchdog shell script that kills the program's process tree if this guard process dies, in case the main quorate process dies too.
+    /// It finds the processes by their QUORATE_JOB environment variable.
     /// </summary>
     /// <remarks>
     /// The script runs in its own session, so that it is not stopped or killed with the holder's group or terminal. A shell exits if it
@@ -40,10 +43,14 @@ internal sealed class JobGuard : IDisposable
         [ -z "$CGROUP" ] || { sleep 1; find "$CGROUP" -depth -type d -exec rmdir {} +; }
         """;
 
-    /// <summary>Caps each wait, because .NET timers do not count time during which the machine is suspended.</summary>
+    /// <summary>
+    /// The longest sleep between deadline checks. .NET timers stop while the machine is suspended, so a longer sleep could overshoot the
+    /// lease deadline after a resume.
+    /// </summary>
     private const int WaitMillisecondsMax = 50;
 
-    // Not a BlockingCollection, which yields the CPU dozens of times before it sleeps. Each yield loses a time slice to a busy program.
+    // BlockingCollection is avoided because it yields the CPU dozens of times before it sleeps. With a CPU-bound program, each yield would
+    // delay the guard by a whole time slice.
     private readonly ConcurrentQueue<string[]> _inbox = [];
     private readonly AutoResetEvent _posted = new(initialState: false);
     private readonly Supervisor _supervisor = new();
@@ -72,7 +79,9 @@ internal sealed class JobGuard : IDisposable
         string[] variables = ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"];
         _lastResort = Companion.Start("job-killer", LastResort, variables, isApart: true);
         _cgroup.Enter();
-        _control = new();   // after Enter: its helper must not see signals to the holder's cgroup, which miss the program
+        // Create this after entering the job's cgroup, so that its helper shell starts there too. Otherwise the shell would receive signals
+        // sent to quorate's own cgroup, and the guard would wrongly assume that the program got them as well.
+        _control = new();
         new Thread(() =>
         {
             while (true)
@@ -95,7 +104,8 @@ internal sealed class JobGuard : IDisposable
             var guard = new JobGuard(parsed.GetValue(socket), parsed.GetRequiredValue(job), (id, password) =>
                 QuorateSession.CloseSessionAsync(options.OptionsOf(parsed), id, password, cancel));
             guard.Run();
-            guard.Dispose();   // skipped if Run throws, so that the LastResort script kills the tree
+            // Deliberately not in a finally block: if Run throws, the LastResort script must stay alive to kill the program.
+            guard.Dispose();
             await guard._closing;
         });
         return command;
@@ -109,7 +119,9 @@ internal sealed class JobGuard : IDisposable
         _cgroup.Remove();
     }
 
-    /// <summary>Returns when the holder and the tree have ended.</summary>
+    /// <summary>
+    /// Runs the guard's event loop until the main quorate process is done and all of the program's processes have exited.
+    /// </summary>
     private void Run()
     {
         for (var decidedAt = JobLink.Now; !_supervisor.IsFinished;)
@@ -120,10 +132,13 @@ internal sealed class JobGuard : IDisposable
             _posted.WaitOne(wait);
             while (_inbox.TryDequeue(out var message))
                 Receive(message);
-            _tree?.Reap();   // reap first, so that a group signal is always recorded before the exit that it caused is handled
+            // Reap before reading the process group's signals. If such a signal killed the program, it is then always recorded before the
+            // exit is handled.
+            _tree?.Reap();
             RecordSignalsToGroup(_tree is null ? 0 : ulong.MaxValue);
             foreach (var (signal, toGroup, toGuard) in _copies.TakeDue(JobLink.Now))
-                // A signal that reached both the group and the guard was sent to every process, as systemd does.
+                // Do not forward a signal that the program has already received. That is the case if it went to a process group that
+                // contains the program, or to both that group and the guard, which means that every process was signalled, as systemd does.
                 _supervisor.Signalled(signal, toGroup && (toGuard || IsProgramInGroup) ? null
                     : toGroup && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass);
             FollowTree();
@@ -157,7 +172,8 @@ internal sealed class JobGuard : IDisposable
             case ["signal", var signal]:
                 _copies.Reached(JobLink.Number(signal), isAtGuard: false, JobLink.Now);
                 break;
-            // A signal to the guard itself, as from pkill -P. A service instance shares the guard's group, so it may have received it too.
+            // A signal sent to the guard process itself, for example by pkill -P. Do not forward it to a service instance (quorate
+            // register), which shares the guard's process group and so may have received it already.
             case ["own", var signal] when _tree is not null && JobLink.Number(signal) != UnixProcess.Child:
                 _copies.Reached(JobLink.Number(signal), isAtGuard: true, JobLink.Now, isPassed: !_start.IsApart);
                 break;
@@ -180,16 +196,21 @@ internal sealed class JobGuard : IDisposable
         }
     }
 
-    /// <summary>Records group signals. Those outside <paramref name="set"/> are treated as if only the holder had received them.</summary>
+    /// <summary>
+    /// Records the signals that were sent to the main quorate process's whole process group. For signals not in the <paramref name="set"/>
+    /// bit mask, the program is assumed to have missed them, so they are still forwarded.
+    /// </summary>
     private void RecordSignalsToGroup(ulong set)
     {
         foreach (var signal in _control.TakeSignals())
         {
             var isIgnoredByCaller = (UnixProcess.SignalsOf("self", "SigIgn") & UnixProcess.SetOf(signal)) != 0;
-            // Notify the holder directly. Its own handler runs on another thread, and the program can die of the signal first.
+            // Tell the main quorate process about the signal now. Its own signal handler runs on another thread, so it could otherwise see
+            // the program die before it learns which signal arrived.
             if (!isIgnoredByCaller)
                 _holder.Send("received", signal);
-            // The holder does not report signals inherited as ignored, as after & in a script, but the program may still handle them.
+            // The main quorate process never forwards a signal that it inherited as ignored, such as SIGINT when a script starts it with &.
+            // Forward it from here, because the program may have installed its own handler.
             if (_start.IsApart && isIgnoredByCaller)
                 Apply(JobAction.PassToGroup, signal);
             else if ((set & UnixProcess.SetOf(signal)) != 0)
@@ -219,7 +240,9 @@ internal sealed class JobGuard : IDisposable
                 break;
             case JobAction.Kill or JobAction.Warn:
                 if (action == JobAction.Kill)
-                    _control.LeaveSession();   // killing the cgroup also kills the helper shell: see FollowTree
+                    // Killing the cgroup also kills the job control helper shell. Leave the session first, or that shell's exit could make
+                    // Linux send SIGHUP to quorate's process group.
+                    _control.LeaveSession();
                 _tree?.Apply(action);
                 break;
             case JobAction.List or JobAction.MarkNotReady or JobAction.Withdraw:
@@ -256,9 +279,10 @@ internal sealed class JobGuard : IDisposable
             if (_start.IsApart)
                 UnixProcess.EnterNewSession();
             _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked, []));
-            UnixProcess.RaisePriority();   // after the start, since the program would inherit it
+            UnixProcess.RaisePriority();   // Raise the guard's priority only now, so that the program does not inherit it.
             _control.LeaveGroup();
-            // The program may have missed a signal during startup, so forward it. A duplicate is harmless unless it has a handler by now.
+            // The program may have missed a group signal that arrived while it was starting, so let such signals be forwarded. Exclude
+            // those for which it already has a handler, because a duplicate would run the handler twice.
             RecordSignalsToGroup(IsProgramInGroup ? UnixProcess.SignalsOf($"{_tree.Root}", "SigCgt") : 0);
             _cgroup.Leave();
         }
@@ -277,7 +301,8 @@ internal sealed class JobGuard : IDisposable
             _tree.Signal(signal, toGroup: true);
         if (_tree?.ExitCode is null)
             return;
-        _control.LeaveSession();   // otherwise the helper shell's exit could make Linux send SIGHUP to the holder's group
+        // Leave the session before the helper shell exits. Its exit could otherwise make Linux send SIGHUP to quorate's process group.
+        _control.LeaveSession();
         _supervisor.End();
         if (_tree.AreOnlySiblingsLeft)
         {

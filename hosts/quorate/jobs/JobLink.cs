@@ -3,13 +3,16 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>The socket between the holder and its guard. A message is a line of words. Neither side ever waits for the other.</summary>
+/// <summary>
+/// The message channel between the main quorate process and its guard process. Each message is one line of space-separated words.
+/// Background threads do the I/O, so neither process can block the other.
+/// </summary>
 internal sealed class JobLink : IDisposable
 {
     private readonly BlockingCollection<string> _unsent = [];
     private readonly FileStream _socket;
 
-    /// <summary>Takes ownership of a socket.</summary>
+    /// <summary>Takes ownership of the given socket, and starts the reader and writer threads.</summary>
     /// <param name="socket">The socket.</param>
     /// <param name="receive">Called for each message, and finally with an empty one when the other process has exited.</param>
     public JobLink(SafeFileHandle socket, Action<string[]> receive)
@@ -32,7 +35,9 @@ internal sealed class JobLink : IDisposable
     /// <summary>The time since boot, which is comparable across processes.</summary>
     public static TimeSpan Now => BootTime.Instance.GetElapsedTime(0);
 
-    /// <summary>Sends a message. Times are sent as ticks, and lists of raw strings as one word.</summary>
+    /// <summary>
+    /// Queues a message without blocking. A <c>TimeSpan</c> is encoded as ticks, and a string array as a single Base64 word.
+    /// </summary>
     public void Send(params object[] words) => _unsent.Add(string.Join(' ', words.Select(static word => word switch
     {
         TimeSpan time => $"{time.Ticks}",
@@ -46,7 +51,7 @@ internal sealed class JobLink : IDisposable
 
     public static string[] List(string word) => Encoding.Latin1.GetString(Convert.FromBase64String(word)).Split('\0');
 
-    /// <summary>Closes the socket, after the other process has ended.</summary>
+    /// <summary>Stops the writer thread and closes the socket. Call this only after the other process has exited.</summary>
     public void Dispose()
     {
         _unsent.Add("");

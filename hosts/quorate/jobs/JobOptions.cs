@@ -2,10 +2,13 @@ using System.CommandLine.Parsing;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>What quorate lock, elect and register share: the program, the options of the session, and the exit codes.</summary>
+/// <summary>The arguments, connection options and exit codes shared by <c>quorate lock</c>, <c>elect</c> and <c>register</c>.</summary>
 internal sealed class JobOptions
 {
-    /// <summary>The exit codes of quorate itself, as those of timeout(1), so that they differ from the program's own.</summary>
+    /// <summary>
+    /// The exit codes for quorate's own failures. They match those of timeout(1), and are unlikely to collide with the program's exit
+    /// codes.
+    /// </summary>
     public const int TimedOut = 124, Failed = 125;
 
     public const string ProgramName = "COMMAND";
@@ -17,7 +20,9 @@ internal sealed class JobOptions
         "An ACL entry for the znodes that this command creates, including parents. auth::cdrwa admits only your own identity. "
         + "Default: world:anyone:cdrwa.");
 
-    /// <summary>Adds the program and the options to a command, and sets its action.</summary>
+    /// <summary>
+    /// Adds the COMMAND argument and the shared options to the given command, and makes <paramref name="run"/> its action.
+    /// </summary>
     public JobOptions(Command command, Func<JobOptions, ParseResult, SignalRelay, Task<int>> run)
     {
         command.Add(Program);
@@ -63,7 +68,7 @@ internal sealed class JobOptions
 
     public SessionOptions Session { get; }
 
-    /// <summary>Creates an option for a time.</summary>
+    /// <summary>Creates an option that takes a duration in seconds.</summary>
     public static Option<TimeSpan?> Seconds(string name, string description) => new(name)
     {
         Description = description,
@@ -78,8 +83,14 @@ internal sealed class JobOptions
         },
     };
 
-    /// <summary>Prints a message of quorate itself. Unlike .NET's console, it never fails and leaves the terminal as it is.</summary>
-    /// <remarks>It drops the message after <paramref name="wait"/>, by default 1 s: a full pipe must not keep a lock held.</remarks>
+    /// <summary>
+    /// Prints one of quorate's own messages to standard error. Unlike <c>Console</c>, this never throws and does not change the terminal
+    /// mode.
+    /// </summary>
+    /// <remarks>
+    /// The message is dropped if it cannot be written within <paramref name="wait"/> (1 s by default), so that a full stderr pipe cannot
+    /// block quorate while it holds the distributed lock.
+    /// </remarks>
     public static void Print(string message, TimeSpan? wait = null) =>
         UnixProcess.WriteError(Encoding.UTF8.GetBytes($"quorate: {PrintableText.Escape(message)}\n"), wait ?? TimeSpan.FromSeconds(1));
 
@@ -90,7 +101,7 @@ internal sealed class JobOptions
         return Failed;
     }
 
-    /// <summary>Returns the options of the sessions in which the command creates its znodes.</summary>
+    /// <summary>Builds the client options from the command line, including the session timeout and the ACL for new znodes.</summary>
     /// <exception cref="ArgumentException">An option is malformed.</exception>
     public QuorateOptions OptionsOf(ParseResult parsed) => Session.OptionsOf(parsed) with
     {
@@ -101,7 +112,10 @@ internal sealed class JobOptions
     private TimeSpan SessionTimeoutOf(ParseResult parsed) =>
         new(Math.Max((parsed.GetValue(SessionTimeout) ?? TimeSpan.FromSeconds(10)).Ticks, JobTimes.SessionTimeoutMin.Ticks));
 
-    /// <summary>Returns whether the parser has taken a misspelled option for the program, or words of the program for options.</summary>
+    /// <summary>
+    /// Returns whether the command line was misparsed: either a misspelled quorate option was taken as the program's name, or some of the
+    /// program's arguments were consumed as quorate options.
+    /// </summary>
     public static bool IsMixedWithOptions(string[] words, IReadOnlyList<Token> tokens) =>
         !tokens.TakeLast(words.Length).Select(static token => token.Value).SequenceEqual(words)
         || (words[0].StartsWith('-') && tokens.All(static token => token.Type != TokenType.DoubleDash));

@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>Starts this program again, as another process with the same runtime configuration.</summary>
+/// <summary>Launches the quorate executable as a child process, through the dotnet host if this process was started that way.</summary>
 internal static class OwnProgram
 {
     /// <summary>Returns the start information for a process with these arguments.</summary>

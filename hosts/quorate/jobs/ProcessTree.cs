@@ -24,16 +24,16 @@ internal sealed class ProcessTree
     public static bool CanBeSeen =>
         new DirectoryInfo("/proc/self").LinkTarget == $"{Environment.ProcessId}" && File.Exists("/proc/thread-self/children");
 
-    /// <summary>The id of the child.</summary>
+    /// <summary>The PID of the direct child process at the root of the tree.</summary>
     public int Root { get; }
 
-    /// <summary>The exit code of the child, once <see cref="Reap"/> has seen its end.</summary>
+    /// <summary>The root process's exit code; null until <see cref="Reap"/> has reaped it.</summary>
     public int? ExitCode { get; private set; }
 
     /// <summary>Whether this process still has children, but none of them belongs to the tree.</summary>
     public bool AreOnlySiblingsLeft => ChildrenOf(Environment.ProcessId) is [_, ..] children && children.TrueForAll(_siblings.Contains);
 
-    /// <summary>Reaps the children that have ended. Returns whether this process has any others.</summary>
+    /// <summary>Reaps all child processes that have exited. Returns true if this process still has children.</summary>
     public bool Reap()
     {
         int child;
@@ -42,9 +42,13 @@ internal sealed class ProcessTree
         return child == 0;
     }
 
-    /// <summary>Reaps the orphans that come from outside the tree, or records them as siblings. The child must be a subreaper.</summary>
+    /// <summary>
+    /// Handles unrelated orphans that were reparented to this process: reaps those that have exited, and records the rest as siblings, so
+    /// that they are not killed with the tree.
+    /// </summary>
     /// <remarks>
-    /// Such orphans descend from siblings, or from any process if this is PID 1. While the child lives, it adopts the tree's own orphans.
+    /// Such orphans descend from siblings, or from any process if this is PID 1. The tree's root process must be a subreaper: while it is
+    /// alive it adopts the tree's own orphans, so any orphan that arrives here is unrelated.
     /// </remarks>
     public void FollowSiblings()
     {
@@ -57,7 +61,8 @@ internal sealed class ProcessTree
     }
 
     /// <summary>
-    /// Records a signal to a group, so that processes left there after the child exits get no second SIGTERM, which often aborts cleanup.
+    /// Records that the given process group has received a signal. After a SIGTERM, <c>Terminate</c> skips that group once the root process
+    /// has exited, because many programs abort their cleanup on a second SIGTERM.
     /// </summary>
     public void Reached(int group, int signal) => _terminated = signal == UnixProcess.Terminate ? group : _terminated;
 
@@ -70,7 +75,10 @@ internal sealed class ProcessTree
             Warn(string.Join(", ", Members()));
     }
 
-    /// <summary>Sends a signal to the child, and if asked also to the processes that share the group of this process.</summary>
+    /// <summary>
+    /// Sends the signal to the tree's root process. If <paramref name="toGroup"/> is true, also sends it to every descendant in this
+    /// process's process group.
+    /// </summary>
     public void Signal(int signal, bool toGroup) => (toGroup ? Members() : [Root])
         .Where(member => member == Root || UnixProcess.GroupOf(member) == UnixProcess.GroupOf(0)).ToList()
         .ForEach(member => UnixProcess.Signal(member, signal));
@@ -101,14 +109,18 @@ internal sealed class ProcessTree
                 if (UnixProcess.Signal(member, UnixProcess.Stop))
                     stopped.Add(member);
                 else
-                    _cgroup.Add(member);   // we may not signal it, but the next cgroup kill will reach it
+                    // If this process lacks permission to signal it, move it into the cgroup, so that the next cgroup kill terminates it.
+                    _cgroup.Add(member);
             stopped.Reverse();
             stopped.ForEach(static member => UnixProcess.Signal(member, UnixProcess.Kill));
         }
         while (stopped.Count > 0);   // rescan: a process may have exited during the scan, reparenting a child to this process
     }
 
-    /// <summary>Prints in the background, because a full pipe must not hold up the wait for the tree.</summary>
+    /// <summary>
+    /// Warns that processes survived SIGKILL. It prints from a background task, so that a full stderr pipe cannot block the caller, which
+    /// must keep waiting for those processes.
+    /// </summary>
     private static void Warn(string members) => _ = Task.Run(() => JobOptions.Print(
         $"THE PROGRAM IS STILL RUNNING: its processes ({members}) survived SIGKILL. They belong to another user or are blocked on I/O. "
         + "quorate will not close the session until they exit. If the session expires, another copy may run at the same time. "
@@ -133,7 +145,7 @@ internal sealed class ProcessTree
     }
 
     private static List<int> ChildrenOf(int process) => DiskErrors.ReadOr<List<int>>(
-        fallback: [],   // it has ended, or is hidden
+        fallback: [],   // The process has exited, or /proc hides it from this user.
         () => [.. Directory.GetDirectories($"/proc/{process}/task")
             .SelectMany(static thread => UnixProcess.ReadOrEmpty($"{thread}/children").Split(' ')[..^1]).Select(JobLink.Number)]);
 }

@@ -22,7 +22,10 @@ internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase datab
 
     private string Name => empty.ContextType.Name;
 
-    /// <summary>Wraps the registration of the options, which contexts, pools and factories all use.</summary>
+    /// <summary>
+    /// Wraps the <c>DbContextOptions</c> registration so that it selects SQLite. This also covers context pools and factories, which use
+    /// the same options.
+    /// </summary>
     public void Register(IServiceCollection services)
     {
         var original = services.LastOrDefault(service => service.ServiceType == empty.GetType() && !service.IsKeyedService)

@@ -8,7 +8,7 @@ using Microsoft.EntityFrameworkCore.Migrations.Operations;
 
 namespace Quorate.Simulation.EntityFramework;
 
-/// <summary>The schema of a context's model in SQLite.</summary>
+/// <summary>Creates the SQLite schema for the model of an EF Core context.</summary>
 /// <remarks>
 /// EnsureCreated is not enough: it skips a database that has any table, and handles neither row versions nor migration history.
 /// </remarks>
@@ -17,7 +17,9 @@ internal static class ModelSchema
     public static IEnumerable<IColumn> RowVersions(DbContext context) =>
         context.Model.GetRelationalModel().Tables.SelectMany(static table => table.Columns).Where(static column => column.IsRowVersion);
 
-    /// <summary>Returns the expression for a new value of a row version; null if its type has none.</summary>
+    /// <summary>
+    /// Returns the SQL expression that generates a new value for the given row version column, or null if the column's type is unsupported.
+    /// </summary>
     public static string? NewVersionSql(IColumn column) => Type.GetTypeCode(column.ProviderClrType) switch
     {
         TypeCode.Int32 or TypeCode.UInt32 or TypeCode.Int64 or TypeCode.UInt64 => $"random() & {int.MaxValue}",

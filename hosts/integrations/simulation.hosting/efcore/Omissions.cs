@@ -10,7 +10,7 @@ namespace Quorate.Simulation.EntityFramework;
 
 /// <summary>A DbContext feature that cannot be carried over to SQLite.</summary>
 /// <param name="Name">The name that a test passes in <c>without</c> to accept the omission.</param>
-/// <param name="Reason">The rest of a sentence that begins with the name.</param>
+/// <param name="Reason">Why the feature is lost, worded to follow <paramref name="Name"/> in the failure message.</param>
 internal sealed record Omission(string Name, string Reason);
 
 /// <summary>Detects the features that are lost when a context's provider is replaced with SQLite.</summary>
@@ -24,7 +24,9 @@ internal static class Omissions
     private static readonly string[] ServerOptions =
         ["DataSource", "Callback", "AdminDatabase", "PostgresVersion", "EngineType", "CompatibilityLevel"];
 
-    /// <summary>Returns whether an extension is built on a provider, as those for NodaTime and for spatial types are.</summary>
+    /// <summary>
+    /// Returns whether the given extension is a plugin for the given database provider, such as its NodaTime or spatial type support.
+    /// </summary>
     public static bool IsPlugin(IDbContextOptionsExtension extension, IDbContextOptionsExtension? provider)
     {
         if (provider is null || extension is CoreOptionsExtension)

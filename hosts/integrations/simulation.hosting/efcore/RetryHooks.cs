@@ -16,7 +16,7 @@ internal sealed class RetryHooks : HookGroup
 
     private static IEnumerable<Type> Installed => Strategies.Select(OptionalType).OfType<Type>();
 
-    /// <summary>Asks an ExecutionStrategy of EF Core whether it would retry after a simulated loss of the connection.</summary>
+    /// <summary>Returns whether the given EF Core <c>ExecutionStrategy</c> would retry after a simulated connection loss.</summary>
     public static bool RetriesLostConnection(object strategy)
     {
         var method = strategy.GetType().GetMethod(ShouldRetryOn, BindingFlags.Instance | BindingFlags.NonPublic, [typeof(Exception)])!;

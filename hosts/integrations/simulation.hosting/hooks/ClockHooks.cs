@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that give a process the clocks of its simulated machine.</summary>
+/// <summary>The hooks that make .NET's time APIs read the simulated machine's clocks when a simulated process calls them.</summary>
 internal sealed partial class ClockHooks : HookGroup
 {
     public override void Install()
@@ -11,7 +11,8 @@ internal sealed partial class ClockHooks : HookGroup
         Before(Methods(typeof(Environment), "get_TickCount64"), GetTickCount);
         var utcNow = Methods(typeof(DateTime), "get_UtcNow");
         if (OperatingSystem.IsWindows())
-            Replace(utcNow.Single(), GetUtcNowOnWindows);   // the original calls through a function pointer
+            // Harmony cannot copy the Windows implementation, which calls through a function pointer, so replace it entirely.
+            Replace(utcNow.Single(), GetUtcNowOnWindows);
         else
             Before(utcNow, GetUtcNow);
         Recompile(

@@ -9,7 +9,10 @@ namespace Quorate.Simulation.Hooks;
 /// </summary>
 internal sealed class DatabaseHooks : HookGroup
 {
-    /// <summary>For each known in-process database, a type that any use of it instantiates.</summary>
+    /// <summary>
+    /// One type from each known in-process database library. Any use of the library instantiates that type, so hooking its constructors
+    /// detects the use.
+    /// </summary>
     private static readonly string[] Known =
     [
         "Microsoft.EntityFrameworkCore.InMemory.Storage.Internal.InMemoryDatabase, Microsoft.EntityFrameworkCore.InMemory",
@@ -19,7 +22,7 @@ internal sealed class DatabaseHooks : HookGroup
         "LiteDB.LiteDatabase, LiteDB",
     ];
 
-    /// <summary>Fails the run if a simulated process is the caller.</summary>
+    /// <summary>Fails the run for using the given unsimulated database library. Does nothing outside a simulated process.</summary>
     public static void RefuseDatabase(string library) => Refuse(
         $"uses a database from {library} that is not simulated. Its calls never wait, which hides races. Create a database with "
         + "world.SqlDatabase, and pass it to the application with UseDatabase, or open its ConnectionString with Microsoft.Data.Sqlite");

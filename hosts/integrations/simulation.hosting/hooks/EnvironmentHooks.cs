@@ -2,7 +2,10 @@ using System.Collections;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that give a process its own name, id, environment variables and exit.</summary>
+/// <summary>
+/// The hooks that give each simulated process its own machine name, process id and environment variables, and that make
+/// <c>Environment.Exit</c> terminate only the simulated process.
+/// </summary>
 internal sealed class EnvironmentHooks : HookGroup
 {
     public override void Install()
@@ -24,7 +27,8 @@ internal sealed class EnvironmentHooks : HookGroup
         test.Expect(nameof(IProcess.Variables), () => Environment.GetEnvironmentVariables());
         test.Expect(nameof(IProcess.Variables), () => Environment.SetEnvironmentVariable("QUORATE_SELF_TEST", null));
         test.Expect(nameof(IProcess.Refuse), () => new Process().Start());
-        // Without its hook, this call would end the process before the other failures are reported.
+        // Skip this check if other hooks are broken. If the Exit hook were broken too, the real test process would exit before reporting
+        // them.
         if (!test.HasFailed)
             test.Expect(nameof(IProcess.Exit), () => Environment.Exit(1));
     }

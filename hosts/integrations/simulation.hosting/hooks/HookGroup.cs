@@ -2,7 +2,9 @@ using HarmonyLib;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks for one part of the runtime, and the calls that show whether they work.</summary>
+/// <summary>
+/// A set of Harmony patches (hooks) for one area of the .NET runtime, with a self-test that verifies that they take effect.
+/// </summary>
 /// <remarks>
 /// A hook runs before its method, and returns whether the method should run too. Harmony passes values by the names of the parameters:
 /// __instance, __result, __args, __0 for the first argument, and three underscores before the name of a field.
@@ -49,7 +51,10 @@ internal abstract class HookGroup
             Harmony.Patch(method);
     }
 
-    /// <summary>Replaces the result of a method if a simulated process calls it.</summary>
+    /// <summary>
+    /// Inside a simulated process, sets the hooked method's result to the simulated value and skips the original. Elsewhere, lets the
+    /// original run.
+    /// </summary>
     protected static bool Answer<T>(ref T result, Func<IProcess, T> simulated)
     {
         if (IProcess.Current is not { } process)
@@ -58,7 +63,9 @@ internal abstract class HookGroup
         return SkipOriginal;
     }
 
-    /// <summary>Throws if a simulated process is the caller.</summary>
+    /// <summary>
+    /// Fails the run and throws, because the application did something that cannot be simulated. Does nothing outside a simulated process.
+    /// </summary>
     protected static void Refuse(string what)
     {
         if (IProcess.Current?.Refuse(what) is not { } refusal)

@@ -43,7 +43,10 @@ internal sealed class LogHooks : HookGroup
             __result = new ObservedLogger(__result, Frameworks.Contains(__0.Split('.')[0]) ? LogLevel.Warning : LogLevel.Information);
     }
 
-    /// <summary>Replaces the static logger, which one simulated machine would otherwise configure, freeze or close for all.</summary>
+    /// <summary>
+    /// Replaces Serilog's static <c>Log.Logger</c>. All simulated machines share it, so one machine could otherwise configure, freeze or
+    /// close the logger of all the others.
+    /// </summary>
     private static bool GetSerilog(ref object __result) => Answer(ref __result, static _ => _serilog!);
 
     private static bool WriteSerilog(object __0) =>
@@ -75,7 +78,9 @@ internal sealed class LogHooks : HookGroup
         _ => null,
     };
 
-    /// <summary>A logger that shows its lines to the calling process before any filter can drop them.</summary>
+    /// <summary>
+    /// Wraps a logger to report its messages to the current simulated process, even those that the application's log filters drop.
+    /// </summary>
     private sealed class ObservedLogger(ILogger inner, LogLevel least) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)

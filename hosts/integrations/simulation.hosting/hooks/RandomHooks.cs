@@ -2,7 +2,9 @@ using System.Security.Cryptography;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that take the random numbers of a process from the seed.</summary>
+/// <summary>
+/// The hooks that derive a simulated process's random numbers and GUIDs from the run's seed, so that runs are reproducible.
+/// </summary>
 internal sealed class RandomHooks : HookGroup
 {
     private static readonly string[] Draws = ["Next", "NextInt64", "NextDouble", "NextSingle", "NextBytes"];
@@ -55,7 +57,7 @@ internal sealed class RandomHooks : HookGroup
         Span<byte> bytes = stackalloc byte[16];
         if (Fill(bytes) == RunOriginal)
             return RunOriginal;
-        // The version and the variant of RFC 9562.
+        // Set the version and variant bits of a random (version 4) UUID, as RFC 9562 specifies.
         bytes[6] = (byte)((bytes[6] & 0x0F) | 0x40);
         bytes[8] = (byte)((bytes[8] & 0x3F) | 0x80);
         __result = new(bytes, bigEndian: true);
@@ -72,7 +74,8 @@ internal sealed class RandomHooks : HookGroup
         return SkipOriginal;
     }
 
-    // EF Core gives each model a GUID, and keeps the model for later runs.
+    // Building an EF Core model is one-time initialization, like a static constructor: it generates a GUID, and later runs reuse the cached
+    // model.
     private static bool IsExecutedOnce(StackFrame frame) => frame.GetMethod()
         is ConstructorInfo { IsStatic: true } or { DeclaringType.FullName: "Microsoft.EntityFrameworkCore.Infrastructure.ModelSource" };
 }

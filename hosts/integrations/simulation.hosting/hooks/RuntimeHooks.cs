@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>All hooks. They are installed once in a process, and tested before the first application runs.</summary>
+/// <summary>Installs all runtime hooks once per test process, and verifies them before the first simulated application runs.</summary>
 internal static class RuntimeHooks
 {
     private static readonly HookGroup[] Groups =
@@ -16,7 +16,9 @@ internal static class RuntimeHooks
 
     private static readonly Lazy<Exception?> Failure = new(static () => InstallationFailure.Value ?? Test(Groups));
 
-    /// <summary>Installs the hooks. A failure is kept for the tests that need them.</summary>
+    /// <summary>
+    /// Installs the hooks without throwing. <c>Require</c> throws any installation error later, so only tests that need the hooks fail.
+    /// </summary>
     public static void Install() => _ = InstallationFailure.Value;
 
     /// <exception cref="PlatformNotSupportedException">A hook cannot be installed, or has no effect.</exception>
@@ -26,7 +28,7 @@ internal static class RuntimeHooks
             throw new PlatformNotSupportedException(failure.Message, failure.InnerException);
     }
 
-    /// <summary>Returns why the hooks of some groups do not work, or null if they do.</summary>
+    /// <summary>Runs the self-tests of the given hook groups. Returns the failure, or null if all their hooks work.</summary>
     public static Exception? Test(params HookGroup[] groups) => Try(() => SelfTest.Run(groups));
 
     private static PlatformNotSupportedException? Try(Action action)

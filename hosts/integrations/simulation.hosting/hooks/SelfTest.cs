@@ -19,7 +19,7 @@ internal sealed class SelfTest : TimeProvider, IProcess
 
     Dictionary<object, IDisposable> IProcess.Substitutes => Use(_substitutes);
 
-    /// <summary>The last work that was queued or given to a timer.</summary>
+    /// <summary>The most recent thread pool work item or timer callback that a hook passed to this fake process.</summary>
     public Action? Work { get; private set; }
 
     public bool HasFailed => _failures.Count > 0;
@@ -34,7 +34,10 @@ internal sealed class SelfTest : TimeProvider, IProcess
             throw new NotSupportedException($"These calls escape the simulation: {string.Join("; ", test._failures)}.");
     }
 
-    /// <summary>Makes a call as a simulated process, and checks that it reaches a member of <see cref="IProcess"/>.</summary>
+    /// <summary>
+    /// Runs <paramref name="call"/> as a simulated process, and records a failure unless a hook uses the named <see cref="IProcess"/>
+    /// member.
+    /// </summary>
     public void Expect(string member, Action call, [CallerArgumentExpression(nameof(call))] string text = "")
     {
         _used.Clear();
@@ -45,7 +48,7 @@ internal sealed class SelfTest : TimeProvider, IProcess
         }
         catch (Exception) when (member is nameof(IProcess.Refuse) or nameof(IProcess.Exit))
         {
-            // These hooks end the call with an exception.
+            // Expected: the hooks that call Refuse or Exit throw afterwards.
         }
         finally
         {

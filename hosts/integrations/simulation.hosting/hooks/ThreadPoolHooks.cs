@@ -46,7 +46,7 @@ internal sealed class ThreadPoolHooks : HookGroup
             ExecuteFromThreadPool(__0, null);
             return SkipOriginal;
         }
-        // A task with the hint LongRunning needs no thread, unless it blocks.
+        // Queue LongRunning tasks like any other, instead of starting a dedicated thread. They would only need one if they blocked.
         return Enqueue(__0);
     }
 

@@ -70,7 +70,7 @@ internal sealed class SimulatedSocket : Stream
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         if (IsClosed || buffer.IsEmpty)
-            return;   // the next read reports a broken connection
+            return;   // Drop the data without throwing. If the connection is broken, the next read reports it.
         var bytes = buffer.ToArray();
         _outgoing.Send(() => _peer.Receive(bytes));
     }

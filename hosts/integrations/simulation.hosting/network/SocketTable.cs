@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>The ports and connections of a process. It is the transport of both Kestrel and SocketsHttpHandler.</summary>
+/// <summary>
+/// The listening ports and open connections of a simulated process. It replaces real sockets for both Kestrel and SocketsHttpHandler.
+/// </summary>
 internal sealed class SocketTable(ApplicationProcess process) : IConnectionListenerFactory
 {
     private const int FirstDynamicPort = 49152;
@@ -45,7 +47,10 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
         return await answer.Task ?? throw new SocketException((int)SocketError.ConnectionRefused);
     }
 
-    /// <summary>Accepts a connection, as the operating system does even for a paused process. Returns the client's end, or null.</summary>
+    /// <summary>
+    /// Accepts a connection even if the process is paused, as a real operating system does. Returns the client's socket, or null if nothing
+    /// listens on the port.
+    /// </summary>
     private SimulatedSocket? Accept(int port, ApplicationProcess client, TcpDirection toServer, TcpDirection toClient)
     {
         if (_listeners.Find(listener => listener.ListensOn(port, isLocal: client == process)) is not { } found)
@@ -63,7 +68,8 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
         var computers = process.Computer.World.Computers.OfType<ProgramComputer>().ToList();
         if (computers.Find(IsHost) is { } found)
             return found;
-        // Discovery asks DNS for "service" or "_endpoint.service" while it knows no instance.
+        // Only names that look like real hosts fail the run. Service discovery falls back to DNS with "service" or "_endpoint.service"
+        // until an instance has registered, so those names just fail to resolve.
         if (host.Contains('.', StringComparison.Ordinal) && !host.StartsWith('_'))
             throw process.Refuse($"calls the host {host}. Add a computer with this name to the world, or replace the caller");
         if (computers.Any(static computer => computer.IsStarting || computer.Running is ApplicationProcess { IsYoung: true }))

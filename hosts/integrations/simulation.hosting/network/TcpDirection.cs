@@ -14,7 +14,9 @@ internal sealed class TcpDirection(Computer from, Computer to) : IEventTarget
     private readonly Queue<Action> _unsent = [], _underWay = [];
     private TrueTime _lastArrival;
 
-    /// <summary>Sends a segment. The action runs in an event of the world, outside of all processes.</summary>
+    /// <summary>
+    /// Sends a segment. <paramref name="arrive"/> runs when it is delivered, as a simulator event outside any simulated process.
+    /// </summary>
     public void Send(Action arrive)
     {
         _unsent.Enqueue(arrive);

@@ -15,7 +15,10 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     private static readonly TimeSpan ShortLife = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long after its own start, or that of its host, an instance may still be unknown to discovery.</summary>
+    /// <summary>
+    /// The grace period during which a new instance may not yet be registered with service discovery. It is measured from the start of its
+    /// generic host or, until then, from the start of its process.
+    /// </summary>
     private static readonly TimeSpan Youth = TimeSpan.FromSeconds(30);
 
     private readonly ChaosApplication _application;
@@ -88,14 +91,17 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     public bool IsYoung => Computer.World.Now - (Host.StartedAt ?? _started) < Youth;
 
-    /// <summary>Whether synchronous SQL statements are allowed. They are only during startup, for example to seed data.</summary>
+    /// <summary>
+    /// Whether the application may run synchronous SQL statements. They are allowed only during startup, for example to seed data.
+    /// </summary>
     public bool MayWaitForDatabase => !Host.HasStarted && (_needsHost || _isInFirstStepOfMain);
 
     public ulong NextRandom() => _random.Next();
 
     public void Queue(Action work) => Post(static work => ((Action)work!)(), work);
 
-    // Timer callbacks wait in the work queue, as in the thread pool. The Quorate client has dedicated threads, so it can overtake them.
+    // Timer callbacks go through the work queue, as real ones go through the thread pool. The Quorate client's work can therefore run
+    // before a timer that is already due, as it can in production, where the client has dedicated threads.
     public IDisposable StartTimer(Action callback, TimeSpan due, TimeSpan period) => NewTimer(_ => Queue(callback), null, due, period);
 
     public ValueTask<Stream> ConnectAsync(DnsEndPoint server, CancellationToken cancellationToken) =>
@@ -112,7 +118,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     public Exception Refuse(string what)
     {
         var message = $"{Name} left the simulation: it {what}.";
-        // The exception alone would not do, because the application may catch it.
+        // Report the failure directly as well, because the application may catch and ignore the returned exception.
         if (!IsOver)
             Computer.World.Checkers.Report(nameof(Escape), $"{message}\n{StackOfApplication()}");
         return new NotSupportedException(message);
@@ -141,15 +147,15 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     public void MainReturned(int code)
     {
         Host.ThrowIfServiceFailed();
-        // A Main that succeeds without building a host is a command-line tool. A Main that caught a startup failure still counts as
-        // starting.
+        // A Main that returns 0 without building a generic host is a command-line tool, so stop waiting for its host to start. In all other
+        // cases, such as a Main that caught a startup failure, keep waiting.
         if (code == 0 && !Host.IsConfigured)
             _needsHost = false;
         Exit($"Main returned {code}", hasFailed: code != 0 || Host is { IsConfigured: true, HasStarted: false });
     }
 
-    // Ignored during startup, because a deployment does not stop a starting instance. Also ignored once the main function has returned,
-    // because no code is left to stop the host.
+    // The shutdown request is ignored during startup, because a deployment does not stop an instance that is still starting. It is also
+    // ignored after the main function has returned, because no application code is left to stop the host.
     public override void ShutDown()
     {
         if (IsOver || _isShuttingDown || _hasMainEnded || Host.Running is not { } host)
@@ -206,7 +212,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         }
         catch (Exception) when (IsOver)
         {
-            // The process has exited in the middle of a step.
+            // The simulated process exited during this step, so the exception is only unwinding its stack.
         }
         finally
         {
@@ -250,7 +256,8 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     {
         if (IsOver)
             return;
-        // A shutdown, like a crash, can come before the application has awaited a task.
+        // Report unawaited faulted tasks only if the process exits normally and on its own. A shutdown or failure may have interrupted the
+        // application before it could await them.
         if (!hasFailed && !_isShuttingDown)
             Errors.ReportUnawaitedFailure();
         // Calls to this process fail until it restarts, which is not a bug in the callers.
@@ -300,7 +307,8 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     private bool IsCausedByFault(Exception? problem) => problem switch
     {
         null => false,
-        TimeoutException or HttpRequestException when !Host.HasStarted => true,   // a start may need settings or another service
+        // Startup may depend on remote settings or on another service that is not reachable yet.
+        TimeoutException or HttpRequestException when !Host.HasStarted => true,
         TransientSqlException => _application.Run.HasHadFault,
         _ => ProgramComputer.IsCausedByFault(problem) || IsCausedByFault(problem.InnerException),
     };

@@ -2,7 +2,10 @@ using System.Runtime.ExceptionServices;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>A thread for steps that may block. It runs only while its caller waits, so the world still does one thing at a time.</summary>
+/// <summary>
+/// A dedicated thread for application steps that may block. It runs only while its caller's thread waits, so the simulation never executes
+/// on two threads simultaneously.
+/// </summary>
 internal sealed class Coroutine : IDisposable
 {
     /// <summary>How many times a step is interrupted after the simulation has ended, before its thread is abandoned.</summary>
@@ -28,7 +31,9 @@ internal sealed class Coroutine : IDisposable
 
     public bool IsIdle => _step is null;
 
-    /// <summary>Runs a step until it ends or is suspended. Its exception goes to the caller.</summary>
+    /// <summary>
+    /// Runs the given step on the coroutine's thread until it completes or suspends. Rethrows any exception on the calling thread.
+    /// </summary>
     public void Run(Action step)
     {
         _step = step;
@@ -42,7 +47,9 @@ internal sealed class Coroutine : IDisposable
         _failure?.Throw();
     }
 
-    /// <summary>Returns to the caller of <see cref="Run"/> or <see cref="Resume"/>. The step itself calls this.</summary>
+    /// <summary>
+    /// Called by the running step to pause itself and hand control back to the caller of <see cref="Run"/> or <see cref="Resume"/>.
+    /// </summary>
     /// <exception cref="ThreadInterruptedException">The world has ended. Only an exception can free the thread.</exception>
     public void Suspend()
     {
@@ -53,7 +60,10 @@ internal sealed class Coroutine : IDisposable
             throw new ThreadInterruptedException($"The simulated world for {_process.Name} has ended.");
     }
 
-    /// <summary>Ends the thread. The finally blocks of a suspended step run now, when they can no longer change the run.</summary>
+    /// <summary>
+    /// Stops the thread by unwinding any suspended step. That step's finally blocks run now, after the simulation has ended, so they cannot
+    /// affect its result.
+    /// </summary>
     public void Dispose()
     {
         _isDisposed = true;

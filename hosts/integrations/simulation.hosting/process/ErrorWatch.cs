@@ -13,11 +13,15 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     private const string Advice = "\nIf this exception is not a bug, declare it with ExpectException.";
 
     /// <summary>
-    /// How long failed calls are tolerated after a call to an instance that was not up. Retries and service chains propagate the failure.
+    /// How long HTTP and socket errors are tolerated after a call to an instance that was not running. One such call can cause later
+    /// errors, through retries or through services that call each other.
     /// </summary>
     private static readonly TimeSpan EarlyCallAftermath = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long after a storm logged errors are still attributed to its faults. Failed calls are tolerated beyond that.</summary>
+    /// <summary>
+    /// How long after fault injection (a storm) ends that logged errors are still blamed on the faults. After that they fail the run,
+    /// unless they come from a failed network or database call.
+    /// </summary>
     private static readonly TimeSpan StormAftermath = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -34,7 +38,9 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     /// <summary>Records a call to an instance that is not up, so that the resulting errors are not reported as bugs.</summary>
     public void CalledTooEarly() => Run.LastEarlyCall = Run.Now;
 
-    /// <summary>Fails the run unless the errors of a logger reach this class.</summary>
+    /// <summary>
+    /// Logs a probe error to the given logger, and fails the run if this class does not see it, because real errors would go unnoticed too.
+    /// </summary>
     public void RequireVisible(ILogger logger)
     {
         var probe = new Probe();
@@ -64,7 +70,8 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     {
         if (process.IsOver || SuspendedCode.UnobservedOf(task).LastOrDefault() is not { } problem)
             return;
-        // Correct code may abandon a call, for example after a timeout, and an injected fault may then fail that call.
+        // Ignore network and database errors once faults have been injected. Correct code may stop awaiting a call, for example after a
+        // timeout, and a fault may then fail the abandoned task.
         var isLeftCall = Run.HasHadFault && Causes(problem).Any(IsFailedCall);
         if (!isLeftCall && !IsExcused(problem))
             _failedTasks.Add((task, new(process.Name, Run.Now, problem)));
@@ -82,10 +89,12 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
             process.Computer.World.Checkers.Report("Exception", failure.Describe(), failure.At);
     }
 
-    /// <summary>Forgets the failed tasks that the process might still have awaited.</summary>
+    /// <summary>
+    /// Discards the tasks that faulted shortly before the process exited, because it might have awaited them had it kept running.
+    /// </summary>
     public void ProcessEnded() => _failedTasks.RemoveAll(failed => Run.Now - failed.Failure.At < TaskFailure.Patience);
 
-    /// <summary>Returns an exception and all that it wraps.</summary>
+    /// <summary>Returns the given exception and all its inner exceptions, recursively.</summary>
     private static IEnumerable<Exception> Causes(Exception problem) => problem switch
     {
         AggregateException all => all.InnerExceptions.SelectMany(Causes).Prepend(problem),
@@ -111,11 +120,13 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     private bool IsEarlyCall(Exception problem) => problem switch
     {
         HttpRequestException or SocketException => Run.LastEarlyCall is { } last && Run.Now - last < EarlyCallAftermath,
-        ConnectionLossException => process.Computer.World.Phase == Phase.WarmUp,   // the servers elect their first leader
+        // During warm-up, connections fail because the cluster is still electing its first leader.
+        ConnectionLossException => process.Computer.World.Phase == Phase.WarmUp,
         _ => false,
     };
 
-    // As in production, libraries may leave failed tasks behind.
+    // Only unobserved exceptions from the application's code or its database calls count as bugs. Other libraries may leave faulted tasks
+    // unobserved, as they do in production.
     private bool IsFromUserCode(Exception problem)
     {
         var userCode = UserCodeOfTests.GetValue(Run.TestAssembly, static test => new(test, trusted: []));
@@ -126,7 +137,7 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     private static bool IsOfDataLibrary(Type type) =>
         type.Namespace is { } space && DataLibraries.Any(library => space.StartsWith(library, StringComparison.Ordinal));
 
-    /// <summary>The error with which <see cref="RequireVisible"/> tests a logger.</summary>
+    /// <summary>A marker exception that <see cref="RequireVisible"/> logs to verify that logged errors are intercepted.</summary>
     public sealed class Probe() : Exception("Quorate checks that it sees this log.")
     {
         public bool IsSeen { get; set; }

@@ -32,7 +32,9 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
 
     public static void Subscribe() => _ = Subscription.Value;
 
-    /// <summary>Throws the exception of a background service that has stopped the host. The host only logs it.</summary>
+    /// <summary>
+    /// Rethrows the exception of a background service whose failure stopped the generic host. The host itself would only log it.
+    /// </summary>
     public void ThrowIfServiceFailed() => _failedService?.GetAwaiter().GetResult();
 
     /// <summary>
@@ -53,7 +55,7 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
             }
             catch (Exception)
             {
-                // The run has its result already.
+                // Ignore disposal errors, because the run's result is already decided.
             }
     }
 
@@ -79,10 +81,11 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
         services.RemoveAll<IHostLifetime>().AddSingleton<IHostLifetime, LifetimeWithoutSignals>();
         // Never expire handlers: garbage collection decides when an expired handler closes its connections, which is not deterministic.
         services.PostConfigureAll<HttpClientFactoryOptions>(static options => options.HandlerLifetime = Timeout.InfiniteTimeSpan);
-        // Keys derived from the seed are predictable, so they must never reach a real key ring.
+        // Keep data protection keys in memory. They are derived from the seed and thus predictable, so they must never reach a real key
+        // ring.
         services.PostConfigure<KeyManagementOptions>(options => options.XmlRepository = KeyRing.Of(process.Computer.World));
         overrides?.Invoke(services);
-        // The first filter is the outermost.
+        // Register this startup filter first, so that its middleware wraps the whole pipeline and sees the final status code.
         services.Insert(0, ServiceDescriptor.Singleton<IStartupFilter>(new ServerErrorFilter(process)));
         // Restore the standard logger factory, which libraries such as Serilog replace. The hooks observe its loggers regardless of
         // filters.
@@ -102,14 +105,15 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
             Running = new(lifetime, services.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout);
         });
         lifetime.ApplicationStopping.Register(() => Running = Running?.Lifetime == lifetime ? null : Running);
-        // The host has not cancelled its services yet. So a cancelled one has failed, for example by the timeout of an HttpClient.
+        // When ApplicationStopping fires, the host has not yet cancelled its background services. A service whose task is already cancelled
+        // has therefore failed, for example because an HttpClient timed out.
         lifetime.ApplicationStopping.Register(() => _failedService = services.GetServices<IHostedService>().OfType<BackgroundService>()
             .Select(static service => service.ExecuteTask)
             .FirstOrDefault(static task => task is { IsFaulted: true } or { IsCanceled: true }));
         built?.Invoke(services);
     }
 
-    /// <summary>A host that can be asked to stop, and how long that may take.</summary>
+    /// <summary>A started generic host: the lifetime used to stop it, and its shutdown timeout.</summary>
     public sealed record RunningHost(IHostApplicationLifetime Lifetime, TimeSpan ShutdownTimeout);
 
     private sealed class LifetimeWithoutSignals : IHostLifetime

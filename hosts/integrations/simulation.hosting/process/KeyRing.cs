@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.DataProtection.Repositories;
 
 namespace Quorate.Simulation.Applications;
 
-/// <summary>The keys of ASP.NET Core's data protection, which the applications of a world share in memory.</summary>
+/// <summary>An in-memory store for ASP.NET Core data protection keys, shared by all applications in one simulation.</summary>
 internal sealed class KeyRing : IXmlRepository
 {
     private static readonly ConditionalWeakTable<World, KeyRing> Rings = [];

@@ -10,7 +10,7 @@ internal sealed class ThrownExceptions
 {
     private const int CountMax = 16;
 
-    /// <summary>The last exception of the innermost call of <see cref="LastOf"/>.</summary>
+    /// <summary>Holds the most recent exception thrown during the innermost active <see cref="LastOf"/> call.</summary>
     private static readonly AsyncLocal<StrongBox<Exception?>?> LastOfCall = new();
 
     /// <summary>The exceptions, oldest first.</summary>
@@ -18,7 +18,9 @@ internal sealed class ThrownExceptions
 
     static ThrownExceptions() => AppDomain.CurrentDomain.FirstChanceException += Note;
 
-    /// <summary>Makes a call, and returns the last exception that was thrown and caught in it; null if there was none.</summary>
+    /// <summary>
+    /// Runs the given function, and returns the last exception that was thrown and caught inside it, or null if there was none.
+    /// </summary>
     public static async Task<Exception?> LastOf(Func<Task> call)
     {
         var last = new StrongBox<Exception?>();
@@ -27,7 +29,7 @@ internal sealed class ThrownExceptions
         return last.Value;
     }
 
-    /// <summary>Returns the latest exception whose message is part of a text; null if there is none.</summary>
+    /// <summary>Returns the most recent exception whose message appears in the given log text, or null if there is none.</summary>
     public Exception? QuotedIn(string text) => _latest.FindLast(
         problem => !string.IsNullOrWhiteSpace(problem.Message) && text.Contains(problem.Message, StringComparison.Ordinal));
 

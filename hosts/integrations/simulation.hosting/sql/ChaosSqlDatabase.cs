@@ -31,12 +31,12 @@ public sealed class ChaosSqlDatabase : ChaosResource
         Server = new(this);
         Functions = new(run, name);
         ConnectionString = new SqliteConnectionStringBuilder { DataSource = FilePath, Pooling = false, Vfs = SqliteClock.Vfs }.ToString();
-        // An empty file is an empty database.
+        // Create the database. SQLite treats an empty file as a valid, empty database.
         File.Create(FilePath).Dispose();
         All[_folder.Name] = this;
         _queries = new(ConnectionString);
         _queries.Open();
-        // In WAL mode, an open transaction does not block readers.
+        // Use WAL mode, so that an application's open transaction does not block the test's queries.
         Query<string>("PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL; SELECT name FROM sqlite_schema;");
     }
 
@@ -53,7 +53,9 @@ public sealed class ChaosSqlDatabase : ChaosResource
 
     internal RandomFunctions Functions { get; }
 
-    /// <summary>The connections that applications have not closed. Those of a crashed process stay open until the world ends.</summary>
+    /// <summary>
+    /// The connections that applications have opened and not closed. A crashed process's connections stay open until the simulation ends.
+    /// </summary>
     internal HashSet<SqliteConnection> OpenConnections { get; } = [];
 
     /// <summary>The types of the EF Core contexts whose schema has been created.</summary>
@@ -115,7 +117,8 @@ public sealed class ChaosSqlDatabase : ChaosResource
         Server.Stop();
         _queries.Dispose();
         All.TryRemove(_folder.Name, out _);
-        // Windows cannot delete an open file. Closing only the handle runs no code of the application.
+        // Close leftover connections, because Windows cannot delete an open file. Dispose only the native handle, so that no application
+        // code, such as an event handler, runs.
         foreach (var connection in OpenConnections)
             connection.Handle?.Dispose();
         try

@@ -4,7 +4,7 @@ using SQLitePCL;
 
 namespace Quorate.Simulation.Sql;
 
-/// <summary>A column of a result. Its declared type is empty for an expression.</summary>
+/// <summary>A column of a result set. <c>DeclaredType</c> is empty if the column is a computed expression.</summary>
 internal sealed record SqlColumn(string Name, string DeclaredType);
 
 /// <summary>The rows that a statement has returned.</summary>
@@ -28,7 +28,7 @@ internal sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, int RecordsAf
 
     public static SqlAnswer Of(Exception error) => Empty with { Error = error };
 
-    /// <summary>Runs all statements of a reader.</summary>
+    /// <summary>Reads the given reader to the end, which executes all its statements, and buffers every result set.</summary>
     public static SqlAnswer Read(SqliteDataReader reader)
     {
         var results = new List<SqlResult>();
@@ -63,10 +63,12 @@ internal sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, int RecordsAf
         return reader;
     }
 
-    /// <summary>Adds rows to the table for their declared types, and returns the statement that selects them.</summary>
+    /// <summary>
+    /// Copies a result set into a temporary table with the same declared column types, and returns the SELECT that reads its rows back.
+    /// </summary>
     private static string Store(SqlResult result, SqliteConnection connection)
     {
-        // Outside of a strict table, ANY would turn text into numbers.
+        // Declare ANY columns without a type. The temporary table is not STRICT, so with ANY, SQLite would convert numeric text to numbers.
         var types = result.Columns.Select(static column => column.DeclaredType == "ANY" ? "" : column.DeclaredType);
         var columns = string.Join(", ", types.Select(static (type, index) => $"c{index} {type}"));
         var table = Quote(columns);

@@ -3,7 +3,10 @@ using Microsoft.Data.Sqlite;
 
 namespace Quorate.Simulation.Sql;
 
-/// <summary>The application's end of a connection. It sends the commands of a <see cref="SqliteConnection"/> to its session.</summary>
+/// <summary>
+/// The application's end of a simulated database connection. It sends the commands of a <see cref="SqliteConnection"/> over the simulated
+/// network to a server-side <c>SqlSession</c>.
+/// </summary>
 /// <remarks>
 /// Schema statements bypass the simulated network, as does the rest of a transaction that has changed the schema. So instances that start
 /// together create the schema one at a time, and no fault can leave EF Core's migration lock held.
@@ -29,7 +32,7 @@ internal sealed class SqlClient : IDisposable
         _functions = new(connection, _session.Connection);
     }
 
-    /// <summary>Whether the application was written for another database, such as PostgreSQL.</summary>
+    /// <summary>Whether SQLite is substituting for the database that the application was written for, such as PostgreSQL.</summary>
     public bool IsStandIn => _process.StandInDatabases.Contains(_database);
 
     /// <summary>
@@ -106,7 +109,8 @@ internal sealed class SqlClient : IDisposable
         if (IsEarlyRead(statement))
             statement = statement with { NeedsTransaction = false };
         var answering = Send(statement, command.CommandTimeout);
-        // After a commit that has failed, a transaction object stays open until it is disposed. A plain COMMIT has no such object.
+        // A COMMIT or ROLLBACK sent as plain SQL ends the transaction now, whatever its outcome. With a SqliteTransaction object, wait for
+        // the response instead, because the object stays open after a failed commit until it is disposed.
         if (statement.EndsTransaction && command.Transaction is null)
             _transaction = null;
         var answer = await answering.WaitAsync(cancel);
@@ -121,7 +125,9 @@ internal sealed class SqlClient : IDisposable
         return answer;
     }
 
-    /// <summary>Copies a command.</summary>
+    /// <summary>
+    /// Validates the given command's transaction, and copies the command into a statement that can be sent to the session.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The command lacks the transaction of its connection, or has another one.</exception>
     private SqlStatement Prepare(SqliteCommand command)
     {
@@ -131,7 +137,10 @@ internal sealed class SqlClient : IDisposable
         return IsStandIn ? statement.WithSqliteFence() : statement;
     }
 
-    /// <summary>Returns whether a statement of the open transaction runs before SQLite's transaction begins.</summary>
+    /// <summary>
+    /// Returns whether the given statement is a query before the first write of a READ COMMITTED transaction. Such queries run outside
+    /// SQLite's transaction, so that they see other transactions' commits.
+    /// </summary>
     private bool IsEarlyRead(SqlStatement statement) => _transaction is { AwaitsFirstWrite: true } && statement.IsQuery;
 
     private bool IsImmediate(SqlStatement statement) => statement.Kind switch
@@ -160,7 +169,8 @@ internal sealed class SqlClient : IDisposable
         });
         if (given is not null)
             return Task.FromResult(given);
-        // The request waits for the write lock, or for an earlier request.
+        // There is no response yet, because the request is waiting for the write lock or for an earlier request. Reply completes this task
+        // later.
         later = new();
         return later.Task;
 
@@ -180,7 +190,9 @@ internal sealed class SqlClient : IDisposable
         if (!IsEarlyRead(statement))
             _transaction?.HasTravelled = true;
         else if (transit.Loss != Loss.None)
-            _transaction = new() { HasTravelled = true };   // without its BEGIN, the session rejects the rest as rolled back
+            // The lost connection aborts the transaction. Drop its deferred BEGIN, so that the session rejects its remaining statements as
+            // rolled back.
+            _transaction = new() { HasTravelled = true };
         var request = NewRequest(statement, lockTimeout, transit.Loss, Reply);
         _database.Run.Deliver(transit.There, () => Arrive(request));
         if (transit.Loss != Loss.None)
@@ -209,7 +221,8 @@ internal sealed class SqlClient : IDisposable
     {
         if (_transaction is not { } transaction || IsEarlyRead(statement))
             return [];
-        // Neither a rollback nor the commit of a read-only transaction may wait for the write lock of a BEGIN IMMEDIATE.
+        // The deferred BEGIN IMMEDIATE would wait for the write lock. A rollback, or the commit of a read-only transaction, must not block,
+        // so omit the BEGIN or replace it with BEGIN DEFERRED.
         Queue<SqlStatement> prelude = statement.Kind switch
         {
             SqlKind.Rollback => [],

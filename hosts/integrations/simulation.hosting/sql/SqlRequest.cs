@@ -13,9 +13,9 @@ internal enum Loss { None, Request, Answer }
 /// <param name="Loss">What is lost.</param>
 internal readonly record struct Transit(TimeSpan There, TimeSpan Back, Loss Loss = Loss.None);
 
-/// <summary>A command on its way to the database, or waiting there.</summary>
-/// <param name="Statement">The statement whose answer the sender gets.</param>
-/// <param name="Prelude">The statements that run first: BEGIN and savepoints, which have waited for this request.</param>
+/// <summary>A SQL command that is in flight to the database, or queued there.</summary>
+/// <param name="Statement">The statement whose result is returned to the application.</param>
+/// <param name="Prelude">The deferred BEGIN and savepoint statements, which run before <paramref name="Statement"/>.</param>
 /// <param name="Act">The request's entry in the failure report.</param>
 /// <param name="LockTimeout">How long the request waits for the write lock; zero for no limit.</param>
 /// <param name="Loss">What the network loses.</param>

@@ -1,9 +1,14 @@
 namespace Quorate.Simulation.Sql;
 
-/// <summary>The sessions of a database, the queue for its write lock, and the network that leads to it.</summary>
+/// <summary>
+/// The server side of a simulated database. It owns the sessions, queues them for the write lock, and chooses each request's network delay
+/// and loss.
+/// </summary>
 internal sealed class SqlServer(ChaosSqlDatabase database)
 {
-    /// <summary>How many times rarer delays are inside a transaction, where they block all other writers.</summary>
+    /// <summary>
+    /// Injected delays are rarer by this factor inside a transaction, because a delayed transaction blocks all other writers.
+    /// </summary>
     private const int TransactionFactor = 8;
 
     private static readonly TimeSpan UsualDelay = TimeSpan.FromMilliseconds(2);
@@ -44,7 +49,8 @@ internal sealed class SqlServer(ChaosSqlDatabase database)
         {
             0 or 1 or 2 when mayBeLate => usual with { There = delay },
             3 when mayBeLate => usual with { Back = delay },
-            4 when mayBeLate && mayBeLost => usual with { There = delay, Loss = Loss.Answer },   // it arrives after its sender has given up
+            // The request arrives late, after its sender has already seen the connection fail.
+            4 when mayBeLate && mayBeLost => usual with { There = delay, Loss = Loss.Answer },
             5 when mayBeLost => usual with { Loss = Loss.Request },
             6 when mayBeLost => usual with { Back = usual.There + usual.Back, Loss = Loss.Answer },
             _ => usual,
@@ -54,7 +60,10 @@ internal sealed class SqlServer(ChaosSqlDatabase database)
         return transit;
     }
 
-    /// <summary>Runs the requests of a session that have arrived, and then those of the sessions that wait for the write lock.</summary>
+    /// <summary>
+    /// Runs the requests that have arrived for the given session. Then retries the sessions that are waiting for the write lock, which may
+    /// now be free.
+    /// </summary>
     public void Serve(SqlSession session)
     {
         if (TryServe(session))

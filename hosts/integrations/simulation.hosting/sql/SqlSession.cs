@@ -16,7 +16,9 @@ internal sealed class SqlSession : IDisposable
     private readonly ChaosSqlDatabase _database;
     private readonly Queue<SqlRequest> _requests = [];
 
-    /// <summary>The guards that the fence has accepted in the open transaction.</summary>
+    /// <summary>
+    /// The fencing token checks that have passed in the open transaction, by resource. They are reported to their resources on commit.
+    /// </summary>
     private readonly Dictionary<ChaosResource, TimedAct> _guards = [];
 
     private bool _isClosed, _hasCommitted;
@@ -38,10 +40,12 @@ internal sealed class SqlSession : IDisposable
 
     private bool IsInTransaction => raw.sqlite3_get_autocommit(Connection.Handle) == 0;
 
-    /// <summary>Adds a request that is sent now. It runs when it and all earlier ones have arrived.</summary>
+    /// <summary>
+    /// Queues a request at the moment it is sent, to preserve send order. It runs once it and all earlier requests have arrived.
+    /// </summary>
     public void Expect(SqlRequest request) => _requests.Enqueue(request);
 
-    /// <summary>Lets the session end after the requests that were sent. That rolls its transaction back.</summary>
+    /// <summary>Marks the session to close once its pending requests have run. Closing rolls back any open transaction.</summary>
     public void Close() => _isClosed = true;
 
     /// <summary>Runs the requests that have arrived. Returns false if one of them must wait for the write lock.</summary>
@@ -107,7 +111,8 @@ internal sealed class SqlSession : IDisposable
         }
         catch (SqliteException busy) when (busy is { SqliteErrorCode: raw.SQLITE_BUSY, SqliteExtendedErrorCode: not BusySnapshot })
         {
-            // Nothing is written yet, but roll back any transaction that the command began, because the retry begins it again.
+            // Another session holds the write lock, so this command is retried later. It has written nothing, but roll back any transaction
+            // that it began, because the retry runs BEGIN again.
             if (!wasInTransaction)
                 RollBack();
             return null;

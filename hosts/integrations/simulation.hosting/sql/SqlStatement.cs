@@ -120,7 +120,7 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
         return copy;
     }
 
-    // Parameters are cloned, because their public properties do not reveal whether the size and type were set explicitly.
+    // Copy uses MemberwiseClone, because SqliteParameter's public properties do not reveal whether its size and type were set explicitly.
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern object MemberwiseClone(object original);
 
@@ -130,7 +130,8 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
     [GeneratedRegex("""--[^\n]*|/\*.*?\*/|'[^']*'|"[^"]*"|\[[^\]]*\]""", RegexOptions.Singleline)]
     private static partial Regex CommentOrQuoted();
 
-    // A statement that begins with WITH can still write. REPLACE alone is also a function.
+    // Also search inside each statement, because one that begins with WITH can still write. Match INTO rather than REPLACE, because
+    // replace() is also a string function.
     [GeneratedRegex(
         @"(^|;)\s*(?!(SELECT|WITH|VALUES)\b)\w|(?<![\w@$:])(INTO|UPDATE|DELETE)\b",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

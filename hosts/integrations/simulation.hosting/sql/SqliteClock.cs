@@ -11,7 +11,7 @@ internal static unsafe partial class SqliteClock
     /// <summary>1970-01-01, in milliseconds since the beginning of the Julian period.</summary>
     private const long UnixEpoch = 210_866_760_000_000;
 
-    /// <summary>The name of the file system, for a connection string.</summary>
+    /// <summary>The name of the SQLite virtual file system (VFS) that a connection string must select to get simulated time.</summary>
     public static string Vfs { get; } = Register("quorate");
 
     /// <summary>The time of the statements that this thread runs, in milliseconds since 1970.</summary>
@@ -20,7 +20,7 @@ internal static unsafe partial class SqliteClock
 
     private static string Register(string name)
     {
-        // SQLite keeps the structure and the name until the end of the process.
+        // This memory is never freed, because SQLite keeps pointers to the VFS structure and its name until the process exits.
         var copy = (FileSystem*)NativeMemory.Alloc((nuint)sizeof(FileSystem));
         *copy = *Find(name: 0);
         copy->Name = Marshal.StringToCoTaskMemUTF8(name);

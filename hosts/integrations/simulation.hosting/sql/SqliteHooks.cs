@@ -10,7 +10,8 @@ internal sealed class SqliteHooks : HookGroup
 {
     public override void Install()
     {
-        // The library starts a timer when it is first used. That must be a real timer.
+        // Microsoft.Data.Sqlite starts a global timer on first use. Trigger that now, outside any simulated process, so that it gets a real
+        // timer.
         new SqliteConnection().Dispose();
         Before(Methods(typeof(SqliteConnection), "set_ConnectionString"), SetConnectionString);
         Before(Methods(typeof(SqliteConnection), nameof(SqliteConnection.Open)), Open);
@@ -36,7 +37,8 @@ internal sealed class SqliteHooks : HookGroup
         using var connection = new SqliteConnection("Data Source=:memory:");
         test.Expect(nameof(IProcess.Refuse), () => connection.Open());
         connection.Open();
-        // An async method whose hook is missing also reaches ExecuteReader, where it is rejected as a synchronous call.
+        // The async hooks need no self-test. If one were missing, its method would fall back to ExecuteReader, which rejects synchronous
+        // calls.
         using var command = new SqliteCommand("SELECT 1", connection);
         test.Expect(nameof(IProcess.Refuse), () => command.ExecuteScalar());
         test.Expect(nameof(IProcess.Refuse), () => command.ExecuteNonQuery());
@@ -85,7 +87,7 @@ internal sealed class SqliteHooks : HookGroup
         __0 = __0 switch
         {
             IsolationLevel.Unspecified => IsolationLevel.ReadCommitted,
-            IsolationLevel.Snapshot => IsolationLevel.Serializable,   // SQLite's driver knows no such level
+            IsolationLevel.Snapshot => IsolationLevel.Serializable,   // Microsoft.Data.Sqlite does not support Snapshot.
             _ => __0,
         };
     }
@@ -148,13 +150,15 @@ internal sealed class SqliteHooks : HookGroup
     }
 
     /// <summary>
-    /// Returns the calling process's client for a connection. Returns null outside of a process, or if the connection is closed.
+    /// Returns the current simulated process's <c>SqlClient</c> for the given connection. Returns null outside a simulated process, or if
+    /// the connection is closed.
     /// </summary>
     private static SqlClient? ClientOf(SqliteConnection? connection)
     {
         if (IProcess.Current is null || connection is not { State: ConnectionState.Open })
             return null;
-        // The test may have opened the connection.
+        // The Open hook misses an unsimulated database if the test opened the connection and passed it to the application, so check here
+        // too.
         if (ChaosSqlDatabase.Of(connection) is not { } database || ApplicationProcess.Current is not { } process)
         {
             DatabaseHooks.RefuseDatabase("SQLite");

@@ -1,19 +1,27 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>What a stage looks like when all is well.</summary>
+/// <summary>
+/// The state that a healthy program must reach, as learned from the fault-free runs with the same number of live instances.
+/// </summary>
 /// <param name="Least">The minimum count of each kind of ephemeral and watch.</param>
 /// <param name="MovingQueues">The parent path patterns under which no ephemeral is long-lived.</param>
 /// <param name="MostPerInstance">The most ephemerals that one instance owns simultaneously, by parent path pattern.</param>
-/// <param name="Acts">Whether some instance acts.</param>
+/// <param name="Acts">Whether some instance must print lines that match --acts.</param>
 internal sealed record Expectation(
     IReadOnlyDictionary<Holding, int> Least, IReadOnlySet<string> MovingQueues, IReadOnlyDictionary<string, int> MostPerInstance,
     bool Acts)
 {
-    /// <summary>The path patterns of the queues that instances keep joining, each with the longest gap between two joins.</summary>
+    /// <summary>
+    /// The path patterns of the lock queues in which instances repeatedly create ephemerals, each with the longest gap between two
+    /// creations.
+    /// </summary>
     public IReadOnlyDictionary<string, TimeSpan> RecurringQueues { get; init; } = new Dictionary<string, TimeSpan>();
 }
 
-/// <summary>A program's normal behavior: only what all fault-free runs share, which excludes chance and random names.</summary>
+/// <summary>
+/// The program's normal behavior, learned from its fault-free runs. Only behavior common to all those runs counts, which filters out
+/// coincidences and randomly generated znode names.
+/// </summary>
 /// <remarks>The constructor precomputes the results, because scanning a busy program's events later would delay the relays.</remarks>
 internal sealed class Baseline
 {
@@ -58,10 +66,12 @@ internal sealed class Baseline
 
     public List<Plan> Plans { get; }
 
-    /// <summary>The longest time between two acts, or between two moves of a busy queue.</summary>
+    /// <summary>The longest gap in the fault-free runs between two --acts lines, or between two handovers of a contended lock.</summary>
     public TimeSpan LongestPause { get; }
 
-    /// <summary>The longest time for which an instance holds a lock, or pauses before it takes a recurring lock again.</summary>
+    /// <summary>
+    /// The longest time in the fault-free runs that a lock was held, or that passed before a repeatedly acquired lock was requested again.
+    /// </summary>
     public TimeSpan LongestCycle { get; }
 
     /// <summary>The longest time that an instance takes to start.</summary>
@@ -70,13 +80,13 @@ internal sealed class Baseline
     /// <summary>The watches that fire even without a fault, and are not set again.</summary>
     public List<Holding> SpentWatches { get; }
 
-    /// <summary>Whether there is anything to check: the program acts, creates ephemerals or keeps watches.</summary>
+    /// <summary>Whether there is anything to check: the program prints --acts lines, creates ephemerals or keeps watches set.</summary>
     public bool HasSubject { get; }
 
     /// <summary>Returns the requests that an instance sends while it starts.</summary>
     public IEnumerable<RequestPoint> StartPoints(int instance) => _startPoints[instance];
 
-    /// <summary>Returns whether an instance acts while all instances run.</summary>
+    /// <summary>Returns whether the given instance printed an --acts line in a fault-free run, before any instance was killed.</summary>
     public bool ActsAtFirst(int instance) => _firstActors.Contains(instance);
 
     /// <summary>Returns what to expect of the instances that have not been stopped.</summary>
@@ -104,6 +114,9 @@ internal sealed class Baseline
         .GroupBy(static owned => Shapes.Of(owned.Key.Parent), static owned => owned.Value)
         .ToDictionary(static counts => counts.Key, static counts => counts.Max());
 
-    /// <summary>A stage of the clean runs. <paramref name="Kept"/> has one list for each run.</summary>
+    /// <summary>
+    /// What the fault-free runs observed with a particular number of live instances. <paramref name="Kept"/> lists the long-lived
+    /// ephemerals and watches of each run.
+    /// </summary>
     private sealed record Stage(List<List<(int Instance, Holding Holding)>> Kept, HashSet<string> MovingQueues, bool Acts);
 }

@@ -11,22 +11,22 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
     /// <summary>Suspicious behavior that may be intentional. Notes do not change the exit code.</summary>
     public List<string> Notes { get; init; } = [];
 
-    /// <summary>The session timeout of the program; null if no clean run has ended.</summary>
+    /// <summary>The session timeouts that the program requested and was granted; null if no fault-free run completed.</summary>
     public SessionTimeouts? SessionTimeout { get; init; }
 
     public static ChaosReport Of(List<Trial> trials, Expectation expected, int runs) => new(
         Trial.ExitCodeOf(trials), runs, [.. Describe(expected)], Summarize(trials),
         trials.ConvertAll(static trial => new ReportedPlan($"{trial.Plan}", trial.Outcome, trial.Reason)));
 
-    /// <summary>Returns the report of a sweep that has not got past its clean runs.</summary>
+    /// <summary>Returns the report for a test that ended before its fault-free baseline runs completed.</summary>
     public static ChaosReport WithoutBaseline(TrialOutcome outcome, string reason, int runs) =>
         new(ChaosExit.Undecided, runs, [], [], [new("no fault", outcome, reason)]);
 
-    /// <summary>Returns the lines of a story, without a line break at the end.</summary>
+    /// <summary>Formats a run's timeline with one event per line, and no trailing newline.</summary>
     public static string Format(IEnumerable<StoryLine> story) => string.Join('\n', story.Select(static line =>
         $"  {line.Seconds,6:0.00} s  {(line.Instance == 0 ? "" : $"instance {line.Instance}"),-10}  {line.Text}"));
 
-    /// <summary>Returns the report for people, without a line break at the end.</summary>
+    /// <summary>Returns the human-readable report, without a trailing newline.</summary>
     public string Text() =>
         string.Join('\n', Findings.GroupBy(static finding => finding.Plan).SelectMany(static plan => Tell([.. plan])).Concat(Summary()));
 
@@ -83,7 +83,10 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
     private static List<ReportedFinding> Summarize(List<Trial> trials) =>
         [.. trials.SelectMany(static trial => trial.Confirmed).Distinct().Order().Select(kind => Summarize(kind, trials))];
 
-    /// <summary>Picks the plan and run with the most findings as the example, so that findings from one bug share a timeline.</summary>
+    /// <summary>
+    /// Summarizes one kind of finding. Its example is the plan and run with the most findings, so that several symptoms of one bug are
+    /// reported with a single timeline.
+    /// </summary>
     private static ReportedFinding Summarize(FindingKind kind, List<Trial> trials)
     {
         var best = trials.Where(trial => trial.Confirmed.Contains(kind))
@@ -107,7 +110,10 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
     };
 }
 
-/// <summary>A kind of finding, with the plan that has shown it in <paramref name="Seen"/> of <paramref name="Runs"/> runs.</summary>
+/// <summary>
+/// A problem listed in the report. The fault plan <paramref name="Plan"/> reproduced it in <paramref name="Seen"/> out of
+/// <paramref name="Runs"/> runs.
+/// </summary>
 internal sealed record ReportedFinding(
     FindingKind Kind, string Title, string Detail, string UsualCause, string Plan, int Seen, int Runs, List<string> OtherPlans,
     IReadOnlyList<StoryLine> Story, int? WaitedSeconds, IReadOnlyList<InstanceOutput> Output);
@@ -115,5 +121,7 @@ internal sealed record ReportedFinding(
 /// <summary>The session timeout that the program has asked for, and the one that the server has granted.</summary>
 internal sealed record SessionTimeouts(double AskedSeconds, double GrantedSeconds);
 
-/// <summary>The outcome of a plan. The reason is null if it passed or failed.</summary>
+/// <summary>
+/// The outcome of one fault plan. <paramref name="Reason"/> explains why the plan has no verdict, and is null if the plan passed or failed.
+/// </summary>
 internal sealed record ReportedPlan(string Plan, TrialOutcome Outcome, string? Reason);

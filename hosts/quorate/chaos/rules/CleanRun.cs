@@ -17,7 +17,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
 
     public bool Acts(int stage) => During<RunEvent.Acted>(stage).Count() >= ActsNeeded;
 
-    /// <summary>Returns the longest gap without an act in a stage, ignoring the time before the first act.</summary>
+    /// <summary>
+    /// Returns the longest time in the given stage during which no instance printed an --acts line. The time before the first such line is
+    /// ignored.
+    /// </summary>
     public TimeSpan ActGap(int stage)
     {
         List<TimeSpan> times = [.. During<RunEvent.Acted>(stage).Select(static act => act.At), Stages[stage][^1].At];
@@ -35,7 +38,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
             .Select(static times => times.Max() - times.Min()).DefaultIfEmpty().Max();
     }
 
-    /// <summary>Returns the first request of each kind that can get a fault, and when it came.</summary>
+    /// <summary>
+    /// Returns the points at which a fault can be injected: the first request of each kind, per instance and stage, with the time it was
+    /// sent.
+    /// </summary>
     public IEnumerable<(RequestPoint Point, bool IsWrite, TimeSpan At)> Points()
     {
         HashSet<RequestPoint> seen = [];
@@ -52,7 +58,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         }
     }
 
-    /// <summary>Returns when an instance's startup was over: when the next instance was started, or else the first stage began.</summary>
+    /// <summary>
+    /// Returns when the given instance finished starting. Instances start one at a time, so this is when the next one was launched or, for
+    /// the last instance, when the first stage began.
+    /// </summary>
     public TimeSpan StartedBy(int instance) =>
         Events.FirstOrDefault(each => each is RunEvent.Started && each.Instance == instance + 1)?.At ?? Stages[0][0].At;
 
@@ -69,7 +78,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         return [.. new Sample(default, [.. Lasting(stage).Where(each => !deleted.Contains(each.Path))], [.. watches]).Holdings()];
     }
 
-    /// <summary>Returns the shapes of the parents in which ephemerals came and went during a stage, and none stayed.</summary>
+    /// <summary>
+    /// Returns the path patterns of the lock queues that kept advancing during the given stage: parent znodes under which ephemerals were
+    /// repeatedly created and deleted, and none lasted the whole stage.
+    /// </summary>
     public IEnumerable<string> MovingQueues(int stage) => During<RunEvent.Answered>(stage)
         .SelectMany(static answer => answer.EnteredQueues)
         .CountBy(static shape => shape)
@@ -78,9 +90,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         .Except(Lasting(stage).Select(static ephemeral => Shapes.OfParent(ephemeral.Path)));
 
     /// <summary>
-    /// Returns the parent path patterns under which an ephemeral was removed before the first handover, and none lasted a whole stage.
+    /// Returns the path patterns of the locks that the program releases on its own: parent znodes under which an ephemeral was deleted
+    /// before any instance was killed, and none lasted a whole stage.
     /// </summary>
-    /// <remarks>These include a lock that is taken too rarely to be seen during a stage.</remarks>
+    /// <remarks>Unlike <c>MovingQueues</c>, this includes a lock that is acquired too rarely to be seen during a stage.</remarks>
     public IEnumerable<string> ReleasedQueues()
     {
         var last = Stages[0][^1];
@@ -92,7 +105,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
             .Except(Enumerable.Range(0, Stages.Count).SelectMany(Lasting).Select(static ephemeral => Shapes.OfParent(ephemeral.Path)));
     }
 
-    /// <summary>Returns the queues that an instance has kept entering in every stage, with the longest pause between two entries.</summary>
+    /// <summary>
+    /// Returns the lock queues in which some instance repeatedly created ephemerals in every stage, each with the longest gap between two
+    /// creations.
+    /// </summary>
     public Dictionary<string, TimeSpan> RecurringQueues()
     {
         var stages = Enumerable.Range(0, Stages.Count).Select(EntryGaps).ToList();
@@ -100,7 +116,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
             .ToDictionary(static queue => queue, queue => stages.Max(gaps => gaps[queue].Max()));
     }
 
-    /// <summary>Returns whether observing the last stage for longer could reveal another recurring queue.</summary>
+    /// <summary>
+    /// Returns whether the latest stage should be observed for longer, because a lock that was used earlier has not yet been seen to be
+    /// acquired repeatedly in it.
+    /// </summary>
     public bool MayShowMoreQueues()
     {
         var candidates = Stages.Count == 1 ? ReleasedQueues() : new CleanRun(Events, [.. Stages.SkipLast(1)]).RecurringQueues().Keys;
@@ -137,7 +156,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         .Max(start => StartedBy(start.Instance) - start.At);
 
     /// <summary>Returns whether the program may still have been starting during the first stage, leaving the baseline incomplete.</summary>
-    /// <remarks>The signs are an ephemeral or watch gained during the first stage, or a new kind of either at the end of the run.</remarks>
+    /// <remarks>
+    /// This is assumed if an instance gained an ephemeral or watch during the first stage, or if the run ends with a kind of ephemeral or
+    /// watch that the first sample lacked.
+    /// </remarks>
     public bool MayHaveStartedLate()
     {
         var atFirst = SteadyHoldings(Stages[0][0]);
@@ -146,7 +168,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         return hasGained || endsWithNew;
     }
 
-    /// <summary>Returns, by queue, the longest gap between joins for each instance that was still joining at the end of a stage.</summary>
+    /// <summary>
+    /// For each lock queue, returns each instance's longest gap between creating two ephemerals in it during the given stage. Instances
+    /// that had stopped using the queue by the end of the stage are omitted.
+    /// </summary>
     private ILookup<string, TimeSpan> EntryGaps(int stage) => During<RunEvent.Answered>(stage)
         .SelectMany(static answer => answer.EnteredQueues, static (answer, queue) => (Queue: queue, answer.Instance, answer.At))
         .GroupBy(static entry => (entry.Queue, entry.Instance), static entry => entry.At)
@@ -175,7 +200,10 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
 
     private IEnumerable<Ephemeral> Lasting(int stage) => Stages[stage][0].Ephemerals.Intersect(Stages[stage][^1].Ephemerals);
 
-    /// <summary>Returns the watches that some instance has not set again after their event. The program can do without them.</summary>
+    /// <summary>
+    /// Returns the watches that some instance did not set again after they fired or were removed. The program evidently does not need them
+    /// permanently, so they are not required after a fault.
+    /// </summary>
     private HashSet<Holding> OneOffWatches()
     {
         HashSet<(int Instance, Holding Holding)> ended = [];

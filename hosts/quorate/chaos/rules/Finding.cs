@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The kinds of findings, the gravest first. Their names are part of the output of --json.</summary>
+/// <summary>The kinds of problems that <c>quorate chaos</c> reports, most severe first. Their names appear in the --json output.</summary>
 internal enum FindingKind
 {
     TwoActed,

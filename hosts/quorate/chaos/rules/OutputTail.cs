@@ -1,14 +1,21 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The last lines that an instance has printed. Log lines that repeat do not push a stack trace out.</summary>
+/// <summary>
+/// Keeps an instance's most recent output lines. Repetitive log lines are dropped, so that they do not evict a stack trace.
+/// </summary>
 internal sealed class OutputTail
 {
     public const int LinesMax = 50;
 
-    /// <summary>How many lines are kept that differ only in their numbers, such as timestamps and ids.</summary>
+    /// <summary>
+    /// The maximum number of similar lines to keep. Lines are similar if they differ only in numbers, such as timestamps and ids.
+    /// </summary>
     private const int SimilarLinesMax = 3;
 
-    /// <summary>A longer stack trace loses its middle. Java names the error at the top, and Python at the bottom.</summary>
+    /// <summary>
+    /// The maximum length of a stack trace, in lines. Longer traces are cut in the middle, because Java prints the error at the top and
+    /// Python at the bottom.
+    /// </summary>
     private const int IndentedLinesMax = 30;
 
     private readonly List<(string Text, int Pattern)> _lines = [];
@@ -34,7 +41,9 @@ internal sealed class OutputTail
             _lines.RemoveAt(0);
     }
 
-    /// <summary>Returns a hash of a line without its hexadecimal digits.</summary>
+    /// <summary>
+    /// Hashes the given line while ignoring hexadecimal digits, so that lines that differ only in timestamps or ids get the same hash.
+    /// </summary>
     private static int PatternOf(string line)
     {
         var hash = 0;

@@ -1,6 +1,9 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>Detects a mutual exclusion violation: A acts, then B, then A again, although A cannot have reacquired the lock.</summary>
+/// <summary>
+/// Detects a mutual exclusion violation: instance A acts as the lock holder (prints an --acts line), then B does, and then A does again
+/// although it cannot have reacquired the lock.
+/// </summary>
 /// <remarks>
 /// A may have reacquired the lock if it made a new claim, that is, created an ephemeral. A claim does not count while it is queued after
 /// B's claim, or if A deletes it while B still holds the lock. A process with several contenders needs no new claim: it is enough that A
@@ -10,10 +13,10 @@ internal sealed class OverlapChecker
 {
     private readonly Dictionary<int, Contender> _contenders = [];
 
-    /// <summary>The first overlap; null while there is none.</summary>
+    /// <summary>The first mutual exclusion violation detected; null if there is none.</summary>
     public Finding? Finding { get; private set; }
 
-    /// <summary>Takes the next event of the run.</summary>
+    /// <summary>Processes one event. Call this for each event of the run, in order.</summary>
     public void Observe(RunEvent happened)
     {
         if (happened is RunEvent.Started || !_contenders.TryGetValue(happened.Instance, out var contender))
@@ -66,7 +69,8 @@ internal sealed class OverlapChecker
         bool IsDeleted(Claim claim) => deleted.Contains(claim.Path);
         bool IsOwnWithdrawn(Claim claim) => request.Op == OpCode.CloseSession || IsDeleted(claim);
 
-        // An unblocked claim may have acquired the lock, even though its --acts line has not been printed yet.
+        // The sender is deleting a lock znode that no other holder was ahead of, so it may have held the lock legitimately. Reset its
+        // state, so that an --acts line that arrives late is not reported as a violation.
         if (sender.UnusedClaims.Exists(claim => IsDeleted(claim) && !HeldByOthers(sender).Any(claim.IsNewerThan)))
             sender.EndTurn();
         sender.UnusedClaims.RemoveAll(IsDeleted);
@@ -82,12 +86,17 @@ internal sealed class OverlapChecker
             contender.HasRivalLetGo = true;
     }
 
-    /// <summary>An ephemeral that a process has created, and the time of the reply.</summary>
+    /// <summary>
+    /// An attempt to acquire the lock: an ephemeral znode that a process created. <paramref name="At"/> is when the create's reply arrived.
+    /// </summary>
     private sealed record Claim(string Path, long Session, TimeSpan At)
     {
         public bool WaitsBehind(Claim other) => SharesQueueWith(other) && IsNewerThan(other);
 
-        /// <summary>Prefers the sequence numbers, because replies on two connections can arrive in any order.</summary>
+        /// <summary>
+        /// Returns whether this ephemeral was created after <paramref name="other"/>. Compares sequence numbers where possible, because
+        /// replies on different connections can arrive in any order.
+        /// </summary>
         public bool IsNewerThan(Claim other) =>
             SharesQueueWith(other) ? Shapes.SequenceOf(Path) > Shapes.SequenceOf(other.Path) : At > other.At;
 
@@ -95,28 +104,34 @@ internal sealed class OverlapChecker
             Shapes.IsSequential(Path) && Shapes.IsSequential(other.Path) && Shapes.Parent(Path) == Shapes.Parent(other.Path);
     }
 
-    /// <summary>What is known about one process.</summary>
+    /// <summary>The lock state of one process, as inferred from its requests and its output.</summary>
     private sealed class Contender
     {
         private readonly Dictionary<string, long> _ephemerals = [];   // path to owning session
         private bool _usesEphemerals;
         private Claim? _latestClaim, _heldClaim;
 
-        /// <summary>The claims under which the process has not acted yet.</summary>
+        /// <summary>
+        /// The ephemerals that this process has created to acquire the lock, and that have not yet been matched with one of its --acts
+        /// lines.
+        /// </summary>
         public List<Claim> UnusedClaims { get; } = [];
 
         /// <summary>
-        /// The process's newest claim as of its last act; null if that claim was withdrawn or its session is disconnected.
+        /// The ephemeral through which this process is assumed to hold the lock: its newest one when it last printed an --acts line. Null
+        /// if that znode has been deleted or its session is disconnected.
         /// </summary>
         public Claim? HeldClaim => _heldClaim is { } claim && Sessions.Contains(claim.Session) ? claim : null;
 
-        /// <summary>Its sessions that have a connection.</summary>
+        /// <summary>The ids of this process's sessions that are currently connected.</summary>
         public HashSet<long> Sessions { get; } = [];
 
-        /// <summary>Its first act since its last claim.</summary>
+        /// <summary>The first --acts line that this process printed since it last may have acquired the lock.</summary>
         public RunEvent.Acted? FirstAct { get; set; }
 
-        /// <summary>An act of another instance after <see cref="FirstAct"/>.</summary>
+        /// <summary>
+        /// An --acts line that another instance printed after <see cref="FirstAct"/>, which shows that the other instance took over.
+        /// </summary>
         public RunEvent.Acted? Rival { get; private set; }
 
         public bool HasRivalLetGo { get; set; }
@@ -137,7 +152,8 @@ internal sealed class OverlapChecker
         {
             if (Rival is not null && !HasRivalLetGo)
                 return;
-            // Keep the rival's earlier act. If the rival acts frequently, its latest act is always too recent to be ordered with certainty.
+            // Prefer the other instance's earlier --acts line as evidence. Output timestamps are imprecise, so if that instance prints
+            // often, its latest line could never be proven to precede this process's next line.
             if (Rival is null || HasEphemeral)
                 Rival = rival;
             HasRivalLetGo = false;
@@ -160,7 +176,7 @@ internal sealed class OverlapChecker
             if (request.CreatesEphemeral)
                 AddClaim(answer);
             else if (request.IsWrite && !_usesEphemerals)
-                EndTurn();   // a program without ephemerals can only claim its turn by another write
+                EndTurn();   // In a program that uses no ephemerals, any write may be how it acquires the lock.
             foreach (var path in DeletedBy(request))
                 _ephemerals.Remove(path);
             foreach (var path in request.CreatesEphemeral ? answer.Reply.Created : [])
@@ -171,7 +187,7 @@ internal sealed class OverlapChecker
         {
             _latestClaim = answer.Reply.Created is [var path] ? new(path, answer.Session, answer.At) : null;
             if (_latestClaim is null)
-                EndTurn();   // without its path, the claim cannot be followed
+                EndTurn();   // The ephemeral's path is unknown, so it cannot be tracked. Assume that it acquired the lock.
             else
                 UnusedClaims.Add(_latestClaim);
         }

@@ -3,19 +3,22 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>What goes wrong in a run.</summary>
+/// <summary>The kinds of faults that <c>quorate chaos</c> injects.</summary>
 internal enum FaultType
 {
     /// <summary>A request takes effect, and the connection breaks before its reply.</summary>
     LostReply,
 
-    /// <summary>The connection breaks before a write arrives.</summary>
+    /// <summary>The connection breaks before a write request reaches the server.</summary>
     LostRequest,
 
-    /// <summary>No frame passes until the sessions of the instance have expired.</summary>
+    /// <summary>A network partition: all of one instance's traffic is held back until its sessions have expired.</summary>
     Silence,
 
-    /// <summary>No server answers for longer than the session timeout. Then each session gets a new timeout.</summary>
+    /// <summary>
+    /// The whole cluster is unavailable for longer than the session timeout. Sessions survive, as they do when a new leader resets their
+    /// timeouts.
+    /// </summary>
     Outage,
 
     /// <summary>The instance is killed and started again, while its old sessions live on.</summary>
@@ -25,7 +28,9 @@ internal enum FaultType
     Rewrite,
 }
 
-/// <summary>The first request of a kind that an instance sends in a stage.</summary>
+/// <summary>
+/// A point at which a fault can be injected: the first request of a given kind that an instance sends in one stage of a run.
+/// </summary>
 /// <param name="Instance">The number of the instance, from 1.</param>
 /// <param name="Stage">How many instances have been stopped for good.</param>
 /// <param name="Kind">The name of the request and the <see cref="Shapes">shape</see> of its path.</param>
@@ -42,7 +47,9 @@ internal sealed record RequestPoint(int Instance, int Stage, string Kind)
 /// <param name="Request">The <see cref="RequestPoint.Kind"/> at which a request or reply is lost; null for other faults.</param>
 internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0, string? Request = null)
 {
-    /// <summary>Only the first two instances get faults. Any others just wait in line, like the second.</summary>
+    /// <summary>
+    /// Faults target only the first two instances: the lock holder and one waiter. Further instances are just more waiters.
+    /// </summary>
     private const int InstancesWithFaults = 2;
 
     private static readonly string[] Names = ["lost-reply", "lost-request", "silence", "outage", "restart", "rewrite"];
@@ -53,9 +60,9 @@ internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0
 
     public static Plan SilenceAtHandover { get; } = new(FaultType.Silence, 0, Stage: 1);
 
-    /// <summary>Returns the plans of a sweep. Those that take longest come first.</summary>
+    /// <summary>Returns the fault plans to test, slowest first.</summary>
     /// <param name="instances">The number of instances.</param>
-    /// <param name="points">The requests of a clean run, and whether each one writes.</param>
+    /// <param name="points">The requests seen in the fault-free runs, and whether each is a write.</param>
     public static IEnumerable<Plan> All(int instances, IEnumerable<(RequestPoint Point, bool IsWrite)> points)
     {
         var victims = Enumerable.Range(1, Math.Min(instances, InstancesWithFaults)).ToList();
@@ -69,7 +76,7 @@ internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0
         foreach (var (point, isWrite) in points.Where(each => victims.Contains(each.Point.Instance) && each.Point.Stage <= 1))
         {
             yield return new(FaultType.LostReply, point.Instance, point.Stage, point.Kind);
-            if (isWrite)   // for a read, the program cannot tell the two faults apart
+            if (isWrite)   // For a read, a lost request is indistinguishable from a lost reply, so it needs no separate plan.
                 yield return new(FaultType.LostRequest, point.Instance, point.Stage, point.Kind);
         }
     }

@@ -1,8 +1,10 @@
 namespace Quorate.Cli.Chaos;
 
 /// <summary>Decides, from the samples taken after a fault, whether the program has returned to its baseline behavior.</summary>
-/// <param name="expected">What is normal.</param>
-/// <param name="window">For how long the stage must look normal. It is longer than the usual pause between two acts.</param>
+/// <param name="expected">The baseline behavior.</param>
+/// <param name="window">
+/// How long the program must behave normally to count as recovered. It exceeds the usual gap between two --acts lines.
+/// </param>
 /// <param name="patience">How long recovery may take. A problem is reported once it has persisted for half of this time.</param>
 internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan patience)
 {
@@ -12,23 +14,27 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
     /// <summary>The findings: empty if the program has recovered, and null while it is too early to tell.</summary>
     public IReadOnlyList<Finding>? Verdict { get; private set; }
 
-    /// <summary>Takes the next sample.</summary>
+    /// <summary>Processes the next sample, and sets <c>Verdict</c> once the outcome is clear.</summary>
     /// <param name="sample">The sample.</param>
-    /// <param name="lastAct">When one of the instances that have not been stopped has last acted; null if none has.</param>
+    /// <param name="lastAct">When a live instance last printed an --acts line; null if none has.</param>
     public void Observe(Sample sample, TimeSpan? lastAct)
     {
         _samples.Add(sample);
         var elapsed = sample.At - _samples[0].At;
         var isNormal = elapsed >= window && !Missing([sample]).Any() && !Problems(window, lastAct).Any();
         _normalSince = isNormal ? _normalSince ?? sample.At : null;
-        // An orphan is detected only after it has headed its queue for a whole window, so the state must stay normal for that long.
+        // Declare recovery only after a full window of normal samples, because an orphaned lock znode is not detected until it has been at
+        // the head of its queue for that long.
         if (sample.At - _normalSince >= window)
             Verdict = [];
         else if (elapsed >= patience && !isNormal)
             Verdict = DecideAfterPatience(elapsed, lastAct);
     }
 
-    /// <summary>Reports persistent problems. Without any, waits up to twice the patience in case one began late, and then passes.</summary>
+    /// <summary>
+    /// Decides the verdict once the recovery timeout (<c>patience</c>) has passed, by returning the problems that have lasted for half of
+    /// it. If there are none, returns null to keep observing, since a problem may have begun late. After twice the timeout, the run passes.
+    /// </summary>
     private List<Finding>? DecideAfterPatience(TimeSpan elapsed, TimeSpan? lastAct)
     {
         List<Finding> lasting = [.. Problems(patience / 2, lastAct)];
@@ -45,7 +51,7 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
         if (expected.Acts && !hasActed)
             stalls.Add(new(FindingKind.NobodyActs, "No instance prints a line matching --acts anymore."));
         stalls.AddRange(Orphans(samples));
-        // Report abandoned queues only if no missing actor or orphan already explains them.
+        // Report an abandoned lock queue only if neither finding above applies, because it would merely be a symptom of them.
         if (stalls.Count == 0)
             stalls.AddRange(AbandonedQueues(since));
         return stalls.Concat(Missing(samples));
@@ -78,7 +84,10 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
         }
     }
 
-    /// <summary>Finds ephemerals stuck at the head of a queue that normally advances, or that their owner has joined again.</summary>
+    /// <summary>
+    /// Finds orphaned lock znodes. An ephemeral is an orphan if it stays at the head of its queue although the queue normally advances, or
+    /// although its owner has queued another znode behind it.
+    /// </summary>
     private IEnumerable<Finding> Orphans(List<Sample> samples)
     {
         foreach (var first in samples[0].Firsts())
@@ -87,7 +96,8 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
                 continue;
             var parent = Shapes.Parent(first.Path);
             var usual = expected.MostPerInstance.GetValueOrDefault(Shapes.Of(parent), int.MaxValue);
-            // An owner that waits with a timeout leaves the queue periodically, so its extra znode need not be in every sample.
+            // Count the samples in which the owner has more znodes in this queue than usual. Not all samples need to show that, because an
+            // owner that acquires with a timeout periodically deletes and recreates its waiting znode.
             var surplus = samples.Count(sample =>
                 sample.Ephemerals.Count(each => each.Instance == first.Instance && Shapes.Parent(each.Path) == parent) > usual);
             var orphan = $"{first.Path} (owned by instance {first.Instance})";

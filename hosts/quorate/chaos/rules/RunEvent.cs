@@ -11,10 +11,12 @@ internal abstract record RunEvent
 
     internal sealed record Started : RunEvent;
 
-    /// <summary>The program has ended by itself.</summary>
+    /// <summary>The program exited without being killed by the test.</summary>
     internal sealed record Exited(int Code, string LastLine) : RunEvent;
 
-    /// <summary>The instance was killed. If that is for good, the next stage begins.</summary>
+    /// <summary>
+    /// The test killed the instance. If <paramref name="IsForGood"/> is true, it is not restarted, and the run's next stage begins.
+    /// </summary>
     internal sealed record Killed(bool IsForGood) : RunEvent;
 
     /// <summary>The program has printed a line that matches --acts, between <paramref name="NotBefore"/> and <see cref="At"/>.</summary>
@@ -25,7 +27,7 @@ internal abstract record RunEvent
     /// <summary>The server has told the client that its session has expired.</summary>
     internal sealed record Refused : RunEvent;
 
-    /// <summary>The connection of a session has ended, or has become silent.</summary>
+    /// <summary>A session's connection was closed, or cut off by a simulated partition.</summary>
     internal sealed record Disconnected(long Session) : RunEvent;
 
     /// <summary>A request is on its way to the server.</summary>
@@ -35,17 +37,20 @@ internal abstract record RunEvent
 
     internal sealed record Answered(long Session, Request Request, Reply Reply, bool IsLost = false) : RunEvent
     {
-        /// <summary>The shapes of the parents in which the request has created an ephemeral.</summary>
+        /// <summary>The path patterns (see <c>Shapes</c>) of the parent znodes under which this request created an ephemeral.</summary>
         public IEnumerable<string> EnteredQueues => Request.CreatesEphemeral ? Reply.Created.Select(Shapes.OfParent) : [];
     }
 
-    /// <summary>A watch event, and the one-shot watches that it has ended.</summary>
+    /// <summary>The program received a watch event. <paramref name="Ended"/> lists the one-shot watches that the event consumed.</summary>
     internal sealed record Notified(WatchEvent Change, string Path, IReadOnlyList<PathWatch> Ended) : RunEvent;
 
-    /// <summary>An ephemeral has vanished. At <paramref name="LastSeen"/>, its session had no connection.</summary>
+    /// <summary>
+    /// An ephemeral disappeared, presumably because its session expired: the session was disconnected when the znode was last sampled, at
+    /// <paramref name="LastSeen"/>.
+    /// </summary>
     internal sealed record Vanished(string Path, TimeSpan LastSeen) : RunEvent;
 
-    /// <summary>A silence, an outage or a rewrite has begun.</summary>
+    /// <summary>The test began injecting a <c>Silence</c>, <c>Outage</c> or <c>Rewrite</c> fault.</summary>
     internal sealed record FaultBegan(FaultType Fault) : RunEvent;
 
     internal sealed record FaultEnded(FaultType Fault) : RunEvent;
@@ -57,7 +62,10 @@ internal abstract record RunEvent
 /// <param name="Watches">The watches of all connections, with the numbers of their instances.</param>
 internal sealed record Sample(TimeSpan At, IReadOnlyList<Ephemeral> Ephemerals, IReadOnlyList<(int Instance, PathWatch Watch)> Watches)
 {
-    /// <summary>When an ephemeral was last created, by parent path pattern. Sampling alone misses most short-lived ones.</summary>
+    /// <summary>
+    /// When an ephemeral was last created under each parent path pattern. This comes from the relayed traffic, because periodic samples
+    /// miss most short-lived ephemerals.
+    /// </summary>
     public IReadOnlyDictionary<string, TimeSpan> LastEntries { get; init; } = new Dictionary<string, TimeSpan>();
 
     /// <summary>Returns the oldest ephemeral of each parent.</summary>
@@ -79,19 +87,19 @@ internal sealed record Sample(TimeSpan At, IReadOnlyList<Ephemeral> Ephemerals, 
 /// <param name="IsConnected">Whether that session has a connection.</param>
 internal sealed record Ephemeral(string Path, long Czxid, int Instance, bool IsConnected = true);
 
-/// <summary>Something that an instance keeps at the server: an ephemeral below a parent, or a watch.</summary>
+/// <summary>A kind of server-side state that an instance maintains: an ephemeral znode or a watch, identified by a path pattern.</summary>
 /// <param name="Watch">The type of the watch; null for an ephemeral.</param>
-/// <param name="Shape">The shape of the watched path, or of the ephemeral's parent.</param>
+/// <param name="Shape">The pattern (see <c>Shapes</c>) of the watched path, or of the ephemeral's parent path.</param>
 internal readonly record struct Holding(WatcherType? Watch, string Shape)
 {
-    /// <summary>What a watch is set on, in words.</summary>
+    /// <summary>The watch's target as shown in reports, such as "the children of /locks".</summary>
     public string Target => Watch == WatcherType.Children ? $"the children of {Shape}" : Shape;
 
     public static Holding EphemeralAt(string path) => new(null, Shapes.OfParent(path));
 
     public static Holding Of(PathWatch watch) => new(watch.Type, Shapes.Of(watch.Path));
 
-    /// <summary>Describes a count of this holding, such as "2 ephemerals in /locks".</summary>
+    /// <summary>Formats the given number of these ephemerals or watches for a report, such as "2 ephemerals in /locks".</summary>
     public string Describe(int count)
     {
         if (Watch is null)

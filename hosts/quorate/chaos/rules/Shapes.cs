@@ -10,7 +10,7 @@ internal static class Shapes
     public static string Of(string path) =>
         string.Join('/', path.Split('/').Select(static name => name.Any(char.IsAsciiDigit) ? "*" : name));
 
-    /// <summary>Returns the shape of the parent.</summary>
+    /// <summary>Returns the pattern of the given path's parent, such as /locks/* for /locks/job7/lock-0000000001.</summary>
     public static string OfParent(string path) => Of(Parent(path));
 
     public static string Parent(string path) => path.LastIndexOf('/') is > 0 and var end ? path[..end] : "/";

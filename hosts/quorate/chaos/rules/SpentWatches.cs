@@ -1,7 +1,10 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The watches that have fired, and that their process has not set again.</summary>
-/// <remarks>A watch whose znode was deleted is left out: that is how a program waits for a lock, or for a member to leave.</remarks>
+/// <summary>Tracks one-shot watches that have fired and that the program has not set again.</summary>
+/// <remarks>
+/// Watches fired by a deletion are ignored. Programs use them to wait for a lock or for a member to leave, and have no reason to set them
+/// again.
+/// </remarks>
 internal sealed class SpentWatches
 {
     /// <summary>How long a process gets to re-register a watch.</summary>
@@ -14,7 +17,7 @@ internal sealed class SpentWatches
         $"A watch on {watch.Target} fired and was not set again, so the program misses later changes. If it needs them, pass the "
         + "watcher again with each read.";
 
-    /// <summary>Takes the next event of the run.</summary>
+    /// <summary>Processes one event. Call this for each event of the run, in order.</summary>
     public void Observe(RunEvent happened)
     {
         switch (happened)
@@ -23,7 +26,8 @@ internal sealed class SpentWatches
                 foreach (var watch in notified.Ended.Where(static watch => watch.CanBeExpected))
                     _firedAt[(happened.Instance, watch)] = happened.At;
                 break;
-            // Clear the watch on the reply, not the request: the request may have been sent before the event arrived.
+            // Count the watch as set again when the reply arrives, not when the request is sent. The request that sets it again may have
+            // been sent before the watch event arrived.
             case RunEvent.Answered answer:
                 foreach (var watch in answer.Request.Watches)
                     _firedAt.Remove((happened.Instance, watch));
@@ -37,7 +41,9 @@ internal sealed class SpentWatches
         }
     }
 
-    /// <summary>Returns the watches that should have been set again by an instant.</summary>
+    /// <summary>
+    /// Returns the watches that fired at least the grace period before <paramref name="now"/> and have not been set again.
+    /// </summary>
     public IEnumerable<Holding> OverdueAt(TimeSpan now) =>
         _firedAt.Where(each => each.Value <= now - Grace).Select(static each => Holding.Of(each.Key.Watch)).Distinct();
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Cli.Chaos;
 
-/// <summary>A line of a story.</summary>
+/// <summary>One line of the timeline in a failure report.</summary>
 /// <param name="Seconds">The time since the start of the run.</param>
 /// <param name="Instance">The number of the instance; 0 for none in particular.</param>
 /// <param name="Text">What has happened.</param>
@@ -15,7 +15,10 @@ internal static partial class Story
 
     private const int LinesBeforeFault = 4, TextMax = 1000;
 
-    /// <summary>A sample can show a deletion before the relay has read its reply.</summary>
+    /// <summary>
+    /// How long after an ephemeral disappears a delete reply may still explain it. Sampling bypasses the relay, so it can see the deletion
+    /// before the relay logs the reply.
+    /// </summary>
     private static readonly TimeSpan ReplyDelayMax = TimeSpan.FromMilliseconds(100);
 
     public static List<StoryLine> Tell(IReadOnlyList<RunEvent> events)
@@ -31,10 +34,10 @@ internal static partial class Story
         return [.. lines[..half], new(lines[half].Seconds, 0, $"({lines.Count - LinesMax + 1} lines omitted)"), .. lines[^(half - 1)..]];
     }
 
-    /// <summary>Shortens the random parts of a path, which would fill the line.</summary>
+    /// <summary>Abbreviates the UUIDs in the given text to their first four digits, to keep report lines short.</summary>
     public static string Shorten(string text) => RandomName().Replace(text, "$1..");
 
-    /// <summary>Leaves out the middle of a huge line. The message of a log line is usually at its end.</summary>
+    /// <summary>Truncates a very long line in the middle. The end is kept, because that is usually where a log line's message is.</summary>
     public static string Abridge(string line) => line.Length > TextMax ? $"{line[..(TextMax / 2)]} .. {line[^(TextMax / 2)..]}" : line;
 
     private static bool WasDeleted(RunEvent.Vanished vanished, IEnumerable<RunEvent> events) => events.OfType<RunEvent.Answered>()
@@ -49,7 +52,8 @@ internal static partial class Story
         happened is RunEvent.Answered { Reply.Error: ErrorCode.Ok, Request: { CreatesEphemeral: true } or { Op: OpCode.Delete } };
 
     /// <summary>
-    /// Drops repeated events, starting afresh when a fault ends, an ephemeral vanishes or an instance is killed. Keeps the last act.
+    /// Removes repeated events from the timeline, but always keeps the last --acts line. Deduplication restarts whenever a fault ends, an
+    /// ephemeral disappears or an instance is killed.
     /// </summary>
     private static IEnumerable<RunEvent> News(List<RunEvent> events)
     {

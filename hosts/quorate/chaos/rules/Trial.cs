@@ -1,10 +1,10 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The result of one run with a plan.</summary>
+/// <summary>The result of running a fault plan once.</summary>
 /// <param name="Findings">What the program has done wrong.</param>
 /// <param name="Story">The timeline that led to the findings.</param>
 /// <param name="HasFault">Whether the fault was actually injected.</param>
-/// <param name="Disturbance">Why the run proves nothing; null if it was not disturbed.</param>
+/// <param name="Disturbance">The unplanned event, such as a server stall, that invalidated the run; null if there was none.</param>
 internal sealed record RunResult(IReadOnlyList<Finding> Findings, IReadOnlyList<StoryLine> Story, bool HasFault, string? Disturbance)
 {
     /// <summary>The last output of the instances that have printed something.</summary>
@@ -13,7 +13,7 @@ internal sealed record RunResult(IReadOnlyList<Finding> Findings, IReadOnlyList<
     /// <summary>How long the run waited for recovery before giving up; null if it did not give up.</summary>
     public TimeSpan? Waited { get; init; }
 
-    /// <summary>The watches that a rewrite has fired, and that were not set again.</summary>
+    /// <summary>The watches that fired when the test rewrote their znodes, and that the program did not set again.</summary>
     public IReadOnlyList<Holding> SpentWatches { get; init; } = [];
 
     public bool Counts => Disturbance is null && (HasFault || Findings.Count > 0);
@@ -34,16 +34,24 @@ internal enum TrialOutcome
     /// <summary>The user excluded the plan, or its fault was never triggered.</summary>
     Skipped,
 
-    /// <summary>The runs were disturbed, or a finding did not repeat.</summary>
+    /// <summary>
+    /// Too many runs were invalidated by unplanned events such as stalls, or a problem appeared once and could not be reproduced.
+    /// </summary>
     Undecided,
 }
 
-/// <summary>The runs of one plan. Disturbed runs are ignored, and a finding must be reproduced to count.</summary>
+/// <summary>
+/// Combines the repeated runs of one fault plan into a verdict. Runs invalidated by unplanned events such as stalls are ignored, and a
+/// problem must be reproduced to count.
+/// </summary>
 /// <param name="plan">The plan.</param>
 /// <param name="isExcluded">Whether --skip names the plan.</param>
 internal sealed class Trial(Plan plan, bool isExcluded = false)
 {
-    /// <summary>The limit on valid runs, and separately on disturbed runs. A real race may appear in only some runs.</summary>
+    /// <summary>
+    /// A plan is given up as undecided after this many valid runs, or this many invalid ones. Several attempts are allowed, because a real
+    /// race may not reproduce every time.
+    /// </summary>
     public const int RunsMax = 4;
 
     private const int MissesMax = 2;
@@ -56,10 +64,12 @@ internal sealed class Trial(Plan plan, bool isExcluded = false)
 
     public List<RunResult> Counted => _runs.FindAll(static run => run.Counts);
 
-    /// <summary>The kinds of findings that have repeated.</summary>
+    /// <summary>The kinds of problems that appeared in at least two valid runs of this plan.</summary>
     public IEnumerable<FindingKind> Confirmed => Enum.GetValues<FindingKind>().Where(kind => Seen(kind) > 1);
 
-    /// <summary>Why the plan has neither passed nor failed; null if it has, or if it is open and has shown nothing yet.</summary>
+    /// <summary>
+    /// Explains why the plan was skipped or has no verdict. Null if the plan passed or failed, or is still running without any finding.
+    /// </summary>
     public string? Reason => Outcome switch
     {
         TrialOutcome.Passed or TrialOutcome.Failed => null,
@@ -72,7 +82,7 @@ internal sealed class Trial(Plan plan, bool isExcluded = false)
         _ => null,
     };
 
-    /// <summary>Returns the exit code of a sweep.</summary>
+    /// <summary>Returns the exit code of <c>quorate chaos</c>, given the outcomes of all its plans.</summary>
     public static int ExitCodeOf(IReadOnlyList<Trial> trials)
     {
         if (trials.Any(static trial => trial.Outcome == TrialOutcome.Failed))
@@ -84,7 +94,7 @@ internal sealed class Trial(Plan plan, bool isExcluded = false)
     /// <summary>Returns the number of valid runs that had this kind of finding.</summary>
     public int Seen(FindingKind kind) => Counted.Count(run => run.Shows(kind));
 
-    /// <summary>Takes the result of another run.</summary>
+    /// <summary>Records the result of one more run, and updates <c>Outcome</c>.</summary>
     /// <param name="run">The result.</param>
     /// <param name="known">The kinds of findings that other plans have confirmed. They need no further proof.</param>
     public void Add(RunResult run, IReadOnlyCollection<FindingKind> known)

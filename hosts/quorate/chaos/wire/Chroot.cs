@@ -18,7 +18,9 @@ internal sealed class Chroot(string root)
 
     private readonly byte[] _root = Encoding.UTF8.GetBytes(root);
 
-    /// <summary>Reads a request. Returns it, and its frame for the server.</summary>
+    /// <summary>
+    /// Parses a request frame. Returns the request, and the frame to forward to the server, with the chroot added to its paths.
+    /// </summary>
     /// <exception cref="InvalidDataException">The request could reach beyond the subtree.</exception>
     public (Request Request, byte[] Frame) Enter(byte[] frame)
     {
@@ -47,7 +49,10 @@ internal sealed class Chroot(string root)
         return (new(xid, op, operations, watches), copy.ToArray());
     }
 
-    /// <summary>Reads the reply to a request of a type. Returns it, and its frame for the client.</summary>
+    /// <summary>
+    /// Parses the reply to a request of type <paramref name="op"/>. Returns the reply, and the frame to forward to the client, with the
+    /// chroot removed from its paths.
+    /// </summary>
     public (Reply Reply, byte[] Frame) Leave(byte[] frame, OpCode op)
     {
         var copy = new FrameCopy(frame, _root);
@@ -74,13 +79,15 @@ internal sealed class Chroot(string root)
         return (new(error, created), copy.ToArray());
     }
 
-    /// <summary>Reads a watch event. Returns it, and its frame for the client.</summary>
+    /// <summary>
+    /// Parses a watch event. Returns its type and path, and the frame to forward to the client, with the chroot removed from the path.
+    /// </summary>
     public (WatchEvent Change, string Path, byte[] Frame) LeaveNotification(byte[] frame)
     {
         var copy = new FrameCopy(frame, _root);
         ReadHeader(ref copy.Reader);
         var change = (WatchEvent)copy.Reader.Int();
-        copy.Reader.Int();   // the state of the connection
+        copy.Reader.Int();   // Skip the KeeperState field.
         var path = copy.LeavePath();
         return (change, path, copy.ToArray());
     }
@@ -92,7 +99,7 @@ internal sealed class Chroot(string root)
         return (ErrorCode)reader.Int();
     }
 
-    /// <summary>Reads the header of a part of a multi. Returns its type, or null at the end.</summary>
+    /// <summary>Reads the header of the next operation in a multi. Returns its opcode, or null after the last operation.</summary>
     private static OpCode? NextInMulti(ref JuteReader reader)
     {
         var op = (OpCode)reader.Int();
@@ -101,7 +108,10 @@ internal sealed class Chroot(string root)
         return isDone || reader.Failed ? null : op;
     }
 
-    /// <summary>Parses an operation and prefixes its path. Types that can occur in a multi are read fully, to reach the next one.</summary>
+    /// <summary>
+    /// Parses one operation and adds the chroot to its path. Operations that can appear in a multi are read to their end, so that the
+    /// reader is positioned at the next operation.
+    /// </summary>
     private static PathOperation EnterOperation(ref FrameCopy copy, OpCode op, List<PathWatch> watches)
     {
         if (op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl)
@@ -192,7 +202,7 @@ internal sealed class Chroot(string root)
         return ErrorCode.Ok;
     }
 
-    /// <summary>A reader that makes a copy of its frame, in which paths are replaced.</summary>
+    /// <summary>Reads a frame while building a copy in which the chroot is added to or removed from each path.</summary>
     private ref struct FrameCopy(byte[] frame, byte[] root)
     {
         public JuteReader Reader = new(frame);

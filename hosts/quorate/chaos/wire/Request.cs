@@ -1,7 +1,7 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>A request of the program, with the paths that the program has sent.</summary>
-/// <param name="Xid">The number that its reply repeats.</param>
+/// <summary>A request from the program under test. Its paths are as the program sent them, without the relay's chroot.</summary>
+/// <param name="Xid">The request id, which the reply echoes.</param>
 /// <param name="Op">Its type.</param>
 /// <param name="Operations">Its operations that have a path: several in a multi, and otherwise at most one.</param>
 /// <param name="Watches">The watches that it sets, or that removeWatches removes.</param>
@@ -14,7 +14,9 @@ internal sealed record Request(int Xid, OpCode Op, IReadOnlyList<PathOperation> 
     /// <summary>The path of its first operation; empty if it has none.</summary>
     public string Path => Operations is [var first, ..] ? first.Path : "";
 
-    /// <summary>The name of its type in ZooKeeper's API, which is the same for all versions of an operation.</summary>
+    /// <summary>
+    /// The operation's name in ZooKeeper's API. Variants share a name: for example, Create2 and CreateTtl are both "create".
+    /// </summary>
     public string Name => Op switch
     {
         OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl => "create",
@@ -24,7 +26,7 @@ internal sealed record Request(int Xid, OpCode Op, IReadOnlyList<PathOperation> 
         _ => char.ToLowerInvariant($"{Op}"[0]) + $"{Op}"[1..],
     };
 
-    /// <summary>Returns whether its watches are set after a reply with this code.</summary>
+    /// <summary>Returns whether the server has registered this request's watches, given the error code in its reply.</summary>
     public bool SetsWatches(ErrorCode error) => Op switch
     {
         OpCode.RemoveWatches => false,
@@ -36,16 +38,19 @@ internal sealed record Request(int Xid, OpCode Op, IReadOnlyList<PathOperation> 
 /// <summary>An operation on one znode.</summary>
 internal sealed record PathOperation(OpCode Op, string Path, bool IsEphemeral = false);
 
-/// <summary>A watch of a connection. Its type is never <see cref="WatcherType.Any"/>.</summary>
+/// <summary>A watch that a connection has set on a path. Its type is never <see cref="WatcherType.Any"/>.</summary>
 internal readonly record struct PathWatch(WatcherType Type, string Path)
 {
-    /// <summary>Whether the watch may be meant to last. A watch on a sequential znode only waits for a predecessor in a queue.</summary>
+    /// <summary>
+    /// Whether the program may be required to restore this watch after a fault. That excludes watches on sequential znodes, which only wait
+    /// for a predecessor in a lock queue, and watches under /zookeeper, which client libraries set.
+    /// </summary>
     public bool CanBeExpected => !Shapes.IsSequential(Path) && !Shapes.IsSystem(Path);
 
-    /// <summary>Whether the plan "rewrite" makes it fire.</summary>
+    /// <summary>Whether the "rewrite" fault plan triggers this watch, by writing the znode's data back unchanged.</summary>
     public bool IsRewritable => Type == WatcherType.Data && CanBeExpected;
 
-    /// <summary>Returns the one-shot watches that an event ends.</summary>
+    /// <summary>Returns the one-shot watches that the given event triggers, and therefore removes.</summary>
     public static PathWatch[] EndedBy(WatchEvent change, string path) => change switch
     {
         WatchEvent.NodeDeleted => [new(WatcherType.Data, path), new(WatcherType.Children, path)],
