@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>What a process is doing.</summary>
+/// <summary>The current activity of a simulated server or client process.</summary>
 internal enum Activity
 {
     /// <summary>The process does not run.</summary>
@@ -27,31 +27,33 @@ internal enum Activity
     Waiting,
     /// <summary>A client believes that it holds a lock or leads.</summary>
     Holding,
-    /// <summary>A holder has stopped, because its lease ran out.</summary>
+    /// <summary>A lock holder has stopped working, because its lease ran out.</summary>
     Fenced,
 }
 
-/// <summary>What a client program believes. This can differ from what the ensemble has decided.</summary>
+/// <summary>A client program's own view of its state, which can differ from the state that the cluster has committed.</summary>
 internal sealed record ActorStatus(Activity Activity)
 {
-    /// <summary>The sequence number of the client's znode in a queue.</summary>
+    /// <summary>The sequence number of the client's znode in a lock or election queue.</summary>
     public int? Place { get; init; }
 
-    /// <summary>The time until a holder's fence, by its own clock.</summary>
+    /// <summary>The time left on a lock holder's lease, by the holder's own clock.</summary>
     public TimeSpan? Lease { get; init; }
 
     /// <summary>The fencing token of a holder.</summary>
     public Zxid? Token { get; init; }
 
-    /// <summary>The number of confirmed writes of a writer.</summary>
+    /// <summary>For the writer workload, how many of its writes have been acknowledged.</summary>
     public int? Confirmed { get; init; }
 
-    /// <summary>The numbers of the clients in a caller's list.</summary>
+    /// <summary>For a client that calls a service, the instances that it has discovered, identified by their client numbers.</summary>
     public IReadOnlyList<int>? Instances { get; init; }
 
-    /// <summary>The numbers of the clients that a caller has ejected.</summary>
+    /// <summary>
+    /// For a client that calls a service, the instances that it has ejected from load balancing, identified by their client numbers.
+    /// </summary>
     public IReadOnlyList<int>? Ejected { get; init; }
 
-    /// <summary>All calls of a caller since its start, oldest first.</summary>
+    /// <summary>For a client that calls a service, all calls that it has made since it started, oldest first.</summary>
     public IReadOnlyList<PastCall>? Calls { get; init; }
 }

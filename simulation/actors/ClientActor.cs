@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client program built on the real client. It tracks its requests and their outcomes.</summary>
+/// <summary>
+/// The base class for simulated programs that use the production client state machine. It matches each completion with its outstanding
+/// request.
+/// </summary>
 internal abstract class ClientActor : IActor
 {
     private readonly Dictionary<ulong, Request> _outstanding = [];
@@ -24,7 +27,7 @@ internal abstract class ClientActor : IActor
 
     protected ClientDriver Driver { get; }
 
-    /// <summary>Whether the storm has ended.</summary>
+    /// <summary>Whether the fault injection phase (the storm) has ended, so that the program must start no new work.</summary>
     protected bool IsFinishing { get; private set; }
 
     /// <summary>The number of requests without a reply.</summary>

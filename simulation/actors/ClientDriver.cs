@@ -1,22 +1,24 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A notification of a session for its program.</summary>
+/// <summary>
+/// A notification from a client session to the program that uses it: a completed request, a watch event or a state change.
+/// </summary>
 /// <param name="Kind">The kind: completed, event or state.</param>
-/// <param name="Ticket">The number of the request.</param>
+/// <param name="Ticket">The number that identifies the completed request.</param>
 /// <param name="Outcome">What is known about the outcome.</param>
 /// <param name="Error">The error of the server or of the client.</param>
 /// <param name="Zxid">The zxid of the reply.</param>
 /// <param name="Event">The event of a watched path.</param>
 /// <param name="State">The new state of the session.</param>
-/// <param name="Bytes">The body of the reply, or the path.</param>
+/// <param name="Bytes">The body of the reply, or the path of the watch event.</param>
 internal readonly record struct ClientNotification(
     ClientEffectKind Kind, ulong Ticket, Fate Outcome, ErrorCode Error, Zxid Zxid, WatchEvent Event, SessionState State, byte[] Bytes);
 
 /// <summary>
-/// Runs the real client for a program. It translates the client's effects to calls of the ports, and passes notifications to the program in
-/// order.
+/// Runs the production client state machine for a simulated program. It performs the client's network effects through
+/// <paramref name="ports"/>, and delivers its notifications to the program in order.
 /// </summary>
-/// <param name="ports">The ports of the program.</param>
+/// <param name="ports">The program's access to the simulated network and clock.</param>
 /// <param name="notify">Notifies the program, which may send more requests during the call.</param>
 internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification> notify)
 {
@@ -56,7 +58,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     public void Received(ReadOnlySpan<byte> bytes)
     {
         _frames.Add(bytes);
-        // A frame may end the connection. The frames after it are then discarded.
+        // If handling a frame closes the connection, the buffer is cleared, so the remaining frames are discarded.
         while (_frames.TryTakeFrame(out var frame))
             Step(new() { Now = Now, Kind = ClientInputKind.Frame, Subject = _link, Bytes = frame });
         if (Client is not { State: SessionState.Connected } client)
@@ -72,7 +74,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
         Step(new() { Now = Now, Kind = ClientInputKind.Closed, Subject = _link });
     }
 
-    /// <summary>Passes a due tick to the client.</summary>
+    /// <summary>Ticks the client if its next deadline has been reached.</summary>
     public void Tick()
     {
         if (NextDeadline <= Now)

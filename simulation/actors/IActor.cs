@@ -1,9 +1,11 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A program on a simulated computer, such as a client or an operator. Each start of the computer creates it again.</summary>
+/// <summary>
+/// A program on a simulated machine, such as a client or an operator. A new instance is created each time the machine starts.
+/// </summary>
 /// <remarks>
-/// Like a server, it is called for each event and never blocks. While its computer is paused it is not called. Afterwards all waiting
-/// events arrive at once, and its clock has advanced. After each call the world reads <see cref="NextDeadline"/>.
+/// Like a server, the program is called once for each event and never blocks. It is not called while its machine is paused. When the pause
+/// ends, its clock has advanced and all queued events arrive together. After each call, the simulator reads <see cref="NextDeadline"/>.
 /// </remarks>
 internal interface IActor
 {
@@ -11,49 +13,63 @@ internal interface IActor
     Instant NextDeadline { get; }
 
     /// <summary>
-    /// Whether a due tick waits until bytes received earlier have been handled, as in the client in production. Otherwise the tick comes
-    /// first.
+    /// Whether bytes that have already arrived are delivered before a due <c>Tick</c>, as in the production client. If false, the tick is
+    /// delivered first.
     /// </summary>
     bool TicksLast => false;
 
-    /// <summary>The time to read a hundred received bytes. At zero all bytes are read at once.</summary>
+    /// <summary>
+    /// How long the program takes to read 100 received bytes, to simulate a slow reader. Zero means that it reads everything immediately.
+    /// </summary>
     TimeSpan Pace => TimeSpan.Zero;
 
     /// <summary>Whether the program has finished and waits for no reply.</summary>
     bool IsFinished { get; }
 
-    /// <summary>Returns the program's own view of its state at a local time, or null if it reports none. Has no side effects.</summary>
+    /// <summary>
+    /// Returns the program's own view of its state at the given time on its local clock, or null if the program reports no status. Has no
+    /// side effects.
+    /// </summary>
     ActorStatus? StatusAt(Instant now) => null;
 
     /// <summary>Starts the program. This is the first call.</summary>
     void Start();
 
-    /// <summary>Handles the requested connection when it is established.</summary>
+    /// <summary>Called when the connection that the program requested has been established.</summary>
     void Connected() { }
 
     /// <summary>Handles received bytes, which can begin and end anywhere in a frame. The span is valid only during the call.</summary>
     void Received(ReadOnlySpan<byte> bytes);
 
-    /// <summary>Handles a connection that failed, was closed by the server, or broke. No more bytes of it follow.</summary>
+    /// <summary>
+    /// Called when the connection could not be established, was closed by the server, or broke. No more bytes arrive from that connection.
+    /// </summary>
     void Closed();
 
-    /// <summary>Handles a deadline. Because of drift and pauses the call can be early or late.</summary>
+    /// <summary>Called when <c>NextDeadline</c> is reached. Clock drift and pauses can make the call early or late.</summary>
     void Tick();
 
-    /// <summary>Tells the program that the storm has ended. It starts no new work and finishes what is outstanding.</summary>
+    /// <summary>
+    /// Tells the program that the fault injection phase (the storm) has ended. It must finish its outstanding work and start nothing new.
+    /// </summary>
     void Finish();
 
     /// <summary>Tells a program that has finished to start new work again, until the next <see cref="Finish"/>.</summary>
     void ResumeWork() { }
 }
 
-/// <summary>The functions that a program can call in the world. They never call back into the program.</summary>
+/// <summary>
+/// The services that the simulator offers a program: a clock, random numbers, a connection and reports to the checkers. None of these
+/// methods calls back into the program.
+/// </summary>
 internal interface IActorPorts
 {
     /// <summary>The program's own clock at the beginning of the current call. It drifts, and its wall time may jump.</summary>
     ClockReading Now { get; }
 
-    /// <summary>The true time. It is for histories only and must not affect the program.</summary>
+    /// <summary>
+    /// The simulator's global time, without drift. Use it only to timestamp history records; it must not affect the program's behavior.
+    /// </summary>
     TrueTime TrueNow { get; }
 
     /// <summary>The program's own random numbers.</summary>
@@ -63,23 +79,31 @@ internal interface IActorPorts
     IReadOnlyList<ServerId> Members { get; }
 
     /// <summary>
-    /// Opens a connection to a member's client port. The result is a call of <see cref="IActor.Connected"/> or <see cref="IActor.Closed"/>.
-    /// An open connection is closed first, without a call.
+    /// Opens a connection to the given member's client port. The result arrives later, as a call to <see cref="IActor.Connected"/> or
+    /// <see cref="IActor.Closed"/>. Any existing connection is closed first, without a callback.
     /// </summary>
     void Connect(ServerId member);
 
-    /// <summary>Sends bytes, even while still connecting. Without a connection they are ignored.</summary>
+    /// <summary>
+    /// Sends bytes on the current connection, which may still be connecting. If there is no connection, the bytes are dropped.
+    /// </summary>
     void Send(ReadOnlySpan<byte> bytes);
 
-    /// <summary>Closes the connection. No more calls follow for it.</summary>
+    /// <summary>Closes the connection. The program gets no further callbacks for it.</summary>
     void Close();
 
-    /// <summary>Reports the session's fence to the checkers, with the assumed clock drift in parts per million.</summary>
+    /// <summary>
+    /// Tells the checkers that the client relies on its session staying alive until <paramref name="fence"/>. The client computed that
+    /// deadline assuming a clock drift of at most <paramref name="drift"/> parts per million.
+    /// </summary>
     void Relies(SessionId session, Instant fence, int drift);
 
-    /// <summary>Lets the checkers see the real client after a step.</summary>
+    /// <summary>Called after each step of the client state machine, so that the checkers can inspect its state.</summary>
     void Stepped(Kernel.Clients.ClientSession client);
 
-    /// <summary>Writes the session file for the machine's witness, if there is one. Repeated calls for a session do nothing.</summary>
+    /// <summary>
+    /// Saves the session's id and password for this machine's witness process, if there is one, so that it can close the session after the
+    /// client exits. Repeated calls for the same session do nothing.
+    /// </summary>
     void WriteSessionFile(SessionId session, ReadOnlySpan<byte> password);
 }

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>Creates the program of a client.</summary>
+/// <summary>Creates the program that a simulated client runs, from the workload name in its plan.</summary>
 internal static class WorkloadFactory
 {
     public static IReadOnlyList<string> Workloads { get; } =
@@ -14,7 +14,10 @@ internal static class WorkloadFactory
         BatchWriter.Name, ContainerUser.Name, TtlNodeOwner.Name, Recycler.Name, MonitoringClient.Name, JavaPoller.Name, Filler.Name,
     ];
 
-    /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
+    /// <summary>
+    /// Creates the program for the given client plan. After a crash, <paramref name="progress"/> lets the new instance resume where the
+    /// previous one stopped.
+    /// </summary>
     public static IActor Create(ClientPlan plan, IActorPorts ports, World world, WorkloadProgress progress)
     {
         if (LockWorkload.Of(plan.Workload) is { } workload)
@@ -51,7 +54,9 @@ internal static class WorkloadFactory
         };
     }
 
-    /// <summary>Creates the program of the witness on a client's computer.</summary>
+    /// <summary>
+    /// Creates the witness: the process on a client's machine that closes the client's session once the client has exited.
+    /// </summary>
     public static IActor CreateWitness(ClientPlan plan, IActorPorts ports, World world, ActorComputer owner) =>
         new WitnessActor(plan, ports, owner, SettingsOf(plan, world));
 

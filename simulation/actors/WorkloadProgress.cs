@@ -15,6 +15,8 @@ internal sealed class WorkloadProgress
             _seed = random.Next();
     }
 
-    /// <summary>Returns the random numbers of the current step, which do not depend on other steps.</summary>
+    /// <summary>
+    /// Returns a random generator seeded for the current step alone, so that the step's choices do not depend on what earlier steps drew.
+    /// </summary>
     public SeededRandom StepRandom() => new(_seed + (ulong)Step * 0x9E37_79B9_7F4A_7C15);
 }

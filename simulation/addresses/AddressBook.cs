@@ -1,9 +1,13 @@
 namespace Quorate.Simulation;
 
-/// <summary>Where each server listens, which server lines it starts with, and which servers can therefore connect.</summary>
+/// <summary>
+/// Tracks where each simulated server listens and which <c>server.N</c> lines its configuration has, and from these decides which servers
+/// can connect to each other.
+/// </summary>
 /// <remarks>
-/// A link comes up only if one of its servers has the other's id and address in its <see cref="Server.Contacts"/>. A server with another
-/// id at that address fails the handshake. As in the TCP host, an open link outlasts a change of the contacts.
+/// Two servers connect only if one of them has the other's id and address in its <see cref="Server.Contacts"/>. If a server with a
+/// different id listens at that address, the handshake fails. As in the TCP host, an established connection stays open when the contacts
+/// change.
 /// </remarks>
 internal sealed class AddressBook(World world)
 {
@@ -11,7 +15,9 @@ internal sealed class AddressBook(World world)
     {
         public EnsembleMember Line { get; set; } = LineAt(subnet: 0, id);
 
-        /// <summary>The server lines for the next start; null for those of the scenario.</summary>
+        /// <summary>
+        /// The <c>server.N</c> configuration lines that the server reads when it next starts, or null to use those of the scenario.
+        /// </summary>
         public IReadOnlyList<EnsembleMember>? Lines { get; set; }
 
         public IReadOnlyList<EnsembleMember>? LastContacts { get; set; }
@@ -28,7 +34,7 @@ internal sealed class AddressBook(World world)
     /// <summary>Returns the addresses at which a server listens while it runs.</summary>
     public EnsembleMember LineOf(ServerId id) => _machines[world.NodeOf(id)].Line;
 
-    /// <summary>Returns whether a listed member has the peer address at which its server listens.</summary>
+    /// <summary>Returns whether the peer address in the given membership entry is the one at which that server actually listens.</summary>
     public bool HasRightAddress(Member member) =>
         member.Id.Value <= _machines.Length && member.PeerAddress == LineOf(member.Id).PeerAddress;
 
@@ -49,7 +55,10 @@ internal sealed class AddressBook(World world)
     public Settings Configure(MemberComputer member) =>
         _machines[member.Node].Lines is { } lines ? member.Settings with { Ensemble = lines } : member.Settings;
 
-    /// <summary>Updates a server's links if the batch changed its contacts, as a real host does.</summary>
+    /// <summary>
+    /// Called after the given server has processed a batch of inputs. Records its membership if it is the leader, and updates its peer
+    /// connections if its list of servers to contact has changed, as a real host does.
+    /// </summary>
     public void BatchEnded(MemberComputer member)
     {
         var server = member.Server!;
@@ -62,14 +71,17 @@ internal sealed class AddressBook(World world)
             world.Network.Between(member.Node, other.Node).ContactsChanged();
     }
 
-    /// <summary>Returns whether one of two running servers dials the other.</summary>
+    /// <summary>
+    /// Returns whether the two running servers can connect, which requires that at least one has the other's current address among its
+    /// contacts.
+    /// </summary>
     public bool CanConnect(MemberComputer one, MemberComputer other) =>
         Names(one.Server!.Contacts, other) || Names(other.Server!.Contacts, one);
 
     /// <summary>
-    /// Returns whether two servers are disconnected and are allowed to stay so. Members at their listed addresses must connect. No member
-    /// has to dial a non-member, so a non-member must reach only the members in its own server lines. The result does not depend on the
-    /// servers' contacts.
+    /// Returns whether the two servers are disconnected for a legitimate reason. Two members must connect, unless the membership has an
+    /// outdated address for one of them. A non-member must connect only to the members in its own configuration, because members need not
+    /// dial it. This deliberately ignores <c>Server.Contacts</c>, so that a bug there cannot excuse a missing connection.
     /// </summary>
     public bool MayStayApart(MemberComputer one, MemberComputer other)
     {

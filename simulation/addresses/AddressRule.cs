@@ -3,8 +3,9 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of moves and clones (kernel/docs/design/membership.md#moves-and-clones). A clone never dials an address of the original
-/// cluster. When a moved cluster has come to rest, its member list, /zookeeper/config and the contacts of all members are correct.
+/// Checks clusters that were moved to new addresses or cloned (kernel/docs/design/membership.md#moves-and-clones). A cloned server must
+/// never dial the original cluster. Once a moved cluster has settled, its member list, /zookeeper/config and every member's contacts must
+/// show the new addresses.
 /// </summary>
 internal sealed class AddressRule(World world) : MemberChecker
 {

@@ -2,7 +2,10 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The worlds of the swarm in which servers move or are cloned, amid reconfigs, replaced disks, crashes and partitions.</summary>
+/// <summary>
+/// Generates random scenarios in which servers move to new addresses or are cloned, combined with reconfigs, disk replacements, crashes and
+/// partitions.
+/// </summary>
 internal sealed class MoveWorlds
 {
     private const int StormMilliseconds = 14_000;
@@ -20,13 +23,20 @@ internal sealed class MoveWorlds
 
     private List<ServerId> All => [.. _scenario.Ids];
 
-    /// <summary>Moves one server at a time. In some seeds the whole cluster moves, too.</summary>
+    /// <summary>
+    /// Generates a scenario in which individual servers move to new addresses. For some seeds, the whole cluster moves as well.
+    /// </summary>
     public static Scenario DrawMovedMembers(Scenario plain) => new MoveWorlds(plain).WithMovedMembers();
 
-    /// <summary>Moves all servers at once. A second move may interrupt the first.</summary>
+    /// <summary>
+    /// Generates a scenario in which all servers move to new addresses simultaneously. A second move may interrupt the first.
+    /// </summary>
     public static Scenario DrawMovedCluster(Scenario plain) => new MoveWorlds(plain).WithMovedCluster();
 
-    /// <summary>Clones a majority of the voters. Observers, and a voter, may be left out.</summary>
+    /// <summary>
+    /// Generates a scenario in which the cluster is cloned to new addresses. The clone may omit the observers and one voter, but always has
+    /// a majority of the voters.
+    /// </summary>
     public static Scenario DrawClones(Scenario plain) => new MoveWorlds(plain).WithClones();
 
     private Scenario WithMovedMembers()
@@ -59,7 +69,8 @@ internal sealed class MoveWorlds
             clones.RemoveAll(id => id.Value > _scenario.Members && id.Value <= _scenario.Members + _scenario.Observers);
         StopAndStart("clone", 2000 + _chance.Below(4000), clones);
 
-        // The clones need a majority. If they lack a voter, the others must keep their votes and their disks.
+        // The cloned cluster must keep a majority. If one voter was not cloned, avoid the reconfigs that wipe or remove another voter
+        // (renew and replace).
         if (omitsVoter)
             Reconfigure(clones.FindAll(id => id.Value < _scenario.Members), "add");
         else
@@ -67,7 +78,11 @@ internal sealed class MoveWorlds
         return WithFaults() with { Lines = DrawWildcards() };
     }
 
-    /// <summary>Adds a move or clone fault. A server may miss the last changes or start late, and the first leader may fail.</summary>
+    /// <summary>
+    /// Adds a fault that stops the given servers and restarts them moved or cloned, according to <paramref name="kind"/>. It sometimes also
+    /// kills one server beforehand, so that it misses the last changes or restarts late, and sometimes stops a server just as it appends a
+    /// membership entry.
+    /// </summary>
     private void StopAndStart(string kind, int at, List<ServerId> servers)
     {
         var duration = 1 + _chance.Below(1000);
@@ -80,14 +95,17 @@ internal sealed class MoveWorlds
 
     private void Reconfigure(List<ServerId> servers, params string[] changes)
     {
-        // Most seeds reconfigure early. Until the first reconfig, the member list simply follows the server lines, so a move is trivial.
+        // Usually run a reconfig early, to make the move harder. Until the first reconfig, the member list is simply copied from the
+        // server.N configuration lines, so a move is trivial.
         if (_chance.Below(4) > 0)
             Add(_chance.Below(500), "reconfig 1 add");
         for (var count = _chance.Below(7); count > 0; count--)
             Add(AnyTime(), $"reconfig {AnyOf(servers)} {Pick(ref _chance, changes)}");
     }
 
-    /// <summary>Gives the voters of some seeds 0.0.0.0 as their own address, as in containers.</summary>
+    /// <summary>
+    /// For some seeds, returns configuration lines in which each voter lists its own address as 0.0.0.0, as is common in containers.
+    /// </summary>
     private List<(ServerId Reader, EnsembleMember Line)> DrawWildcards()
     {
         if (_scenario.Members < 3 || _chance.Below(3) > 0)

@@ -1,20 +1,20 @@
 namespace Quorate.Simulation;
 
-/// <summary>The operator who moves servers to other addresses, or clones them (hosts/docs/operating/members.md).</summary>
+/// <summary>Simulates an operator who moves servers to new addresses, or clones them (hosts/docs/operating/members.md).</summary>
 /// <remarks>
-/// The operator corrects the member list only for a server that has moved while others stayed. A cluster that has moved as a whole gets
-/// no help, and neither do clones, except that the operator removes the members that were not cloned.
-/// <para>
-/// Each clone replaces its original in the simulation. The originals are not needed, because merely dialing one is a violation. Servers
-/// that were not cloned keep running at their addresses.
-/// </para>
+/// The operator updates the member list with a reconfig only if some servers moved while the others stayed. A cluster that moved as a whole
+/// must update the list itself. So must a cloned cluster, although the operator removes the members that were not cloned.
+/// Each clone replaces its original in the simulation. The originals need not run, because merely dialing one is a violation. Servers that
+/// were not cloned keep running at their addresses.
 /// </remarks>
 internal sealed class Moves(World world)
 {
     private readonly HashSet<ServerId> _movedSingly = [], _clones = [];
     private readonly HashSet<string> _originalAddresses = [];
 
-    /// <summary>The number of moves and clonings so far. Each has its own subnet.</summary>
+    /// <summary>
+    /// The number of move and clone operations so far. It also numbers the new subnet into which each operation places its servers.
+    /// </summary>
     public int Count { get; private set; }
 
     private AddressBook AddressBook => world.AddressBook;
@@ -49,7 +49,8 @@ internal sealed class Moves(World world)
             return null;
         return (membership.IsObserver(moved.Id) ? MemberChange.Observe : MemberChange.Add, [moved.Id]);
 
-        // Until the first reconfig, a new leader may overwrite the member list with its outdated server lines.
+        // A moved server needs a reconfig if its listed address is wrong. It also needs one if the cluster has never been reconfigured,
+        // because until then a new leader may overwrite the member list from its own outdated configuration.
         bool IsUnannounced(Member member) =>
             _movedSingly.Contains(member.Id) && (!AddressBook.HasRightAddress(member) || !leader.MemberList!.IsReconfigured);
     }

@@ -1,14 +1,22 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// Checks the autopilot (kernel/docs/design/autopilot.md). Only one cluster ever forms. A voter can start even if its members file omits
-/// it. Each change has working old and new majorities, and accepts only servers reached at their listed addresses. A change either follows
-/// a desired member list that both majorities share, or replaces one disk with a stable, empty disk, subject to a rate limit.
+/// Checks the safety rules of the autopilot, which changes the membership automatically (kernel/docs/design/autopilot.md). Only one cluster
+/// may ever form. A voter must be able to start even if its members file omits it. A change needs a responsive majority of both the old and
+/// the new voters, and may admit only servers that were reached at their listed addresses. It must either move toward a desired member list
+/// that both majorities have, or replace one member's disk with an empty disk that has stayed connected long enough. Disk replacements are
+/// rate limited.
 /// </summary>
-/// <remarks>The checker observes only the servers' inputs and sent frames. It does not rely on their survey responses.</remarks>
+/// <remarks>
+/// The checker observes the servers' inputs and outgoing frames. It does not trust what they report about themselves in replies to the
+/// leader's surveys.
+/// </remarks>
 internal sealed class AutopilotRule(World world) : MemberChecker
 {
-    /// <summary>The largest difference between the wall clocks of two leaders, with their drift.</summary>
+    /// <summary>
+    /// The most by which the wall clocks of two leaders can differ, including drift. It is the tolerance when comparing their entries'
+    /// timestamps.
+    /// </summary>
     private static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(2.5);
 
     private sealed class Observed
@@ -29,7 +37,9 @@ internal sealed class AutopilotRule(World world) : MemberChecker
     private readonly Observed[] _servers = [.. world.Scenario.Ids.Select(static _ => new Observed())];
     private readonly Dictionary<(ulong DiskId, Term Term), LogIndex> _acknowledged = [];
     private readonly Dictionary<ServerId, WallTime> _replacedAt = [];
-    private readonly HashSet<ServerId> _leftWithoutAddress = [];   // their data directories may not store their own address
+    // Servers that a committed membership has listed without a peer address. Their data directories may not record their own address, so
+    // they are allowed to refuse to start.
+    private readonly HashSet<ServerId> _leftWithoutAddress = [];
     private Membership _committed = Membership.Empty;
     private LogIndex _applied;
     private ulong _ensemble;
@@ -45,7 +55,10 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         Of(member).Reached.Clear();
     }
 
-    /// <summary>Checks the server line that a starting server with a valid members file chose as its own (null if none).</summary>
+    /// <summary>
+    /// Checks that a starting server with a valid members file identified itself correctly. <paramref name="own"/> is the <c>server.N</c>
+    /// line that it chose as its own, or null if it found none and refuses to start.
+    /// </summary>
     public void Starts(MemberComputer member, ulong diskId, EnsembleMember? own)
     {
         if (own is not null && own.Id != member.Id)
@@ -173,8 +186,9 @@ internal sealed class AutopilotRule(World world) : MemberChecker
     }
 
     /// <summary>
-    /// Returns whether a desired member list justifies a change. The change must either only add or promote members, or result in exactly
-    /// that list. So the voter count never drops below both the previous and the desired count.
+    /// Returns whether the desired member list <paramref name="list"/> justifies changing the membership from <paramref name="before"/> to
+    /// <paramref name="next"/>. The change must either only add or promote members as the list asks, or produce exactly that list. The
+    /// voter count therefore never falls below the smaller of the previous and desired counts.
     /// </summary>
     private static bool Justifies(Membership list, Membership before, Membership next)
     {
@@ -184,7 +198,10 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         return addsOnlyWanted && (takesNothingAway || HaveSameRoles(list, next));
     }
 
-    /// <summary>Returns whether a majority of voters has had the given desired member list since the leader's last survey.</summary>
+    /// <summary>
+    /// Returns whether a majority of the voters in <paramref name="membership"/> had the given desired member list at some time since the
+    /// leader last polled them with a survey.
+    /// </summary>
     private bool IsShared(Membership list, MemberComputer leader, Membership membership) => IsMajority(
         membership, voter => Of(voter.Id).WantedUntil.TryGetValue(list, out var until) && until >= Of(leader.Id).LastSurvey.At);
 

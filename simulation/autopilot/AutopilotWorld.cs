@@ -2,7 +2,10 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The swarm world that tests the autopilot with conflicting members files, lost and returning disks, and partitions.</summary>
+/// <summary>
+/// Generates random scenarios that test the autopilot with conflicting members files, disks that are lost and later reattached, and
+/// partitions.
+/// </summary>
 internal sealed class AutopilotWorld
 {
     private const int StormMilliseconds = 40_000;
@@ -47,7 +50,10 @@ internal sealed class AutopilotWorld
         return _scenario with { Faults = [.. _faults.OrderBy(static fault => fault.At)] };
     }
 
-    /// <summary>Gives most servers a new list, each at its own time. Some get a malformed file, and some are stopped first.</summary>
+    /// <summary>
+    /// Adds faults that roll out a new members file to most servers, each at a different time. Some servers get a malformed file, and the
+    /// servers that the new file omits are sometimes stopped first.
+    /// </summary>
     private void ChangeFiles(int at)
     {
         var wanted = _chance.Below(2) == 0 ? [.. _scenario.Ids.Take(Pick(ref _chance, 1, 3, 3, 5))] : SomeServers();
@@ -71,7 +77,10 @@ internal sealed class AutopilotWorld
             Disturb(at + _chance.Below(spread + 2000));
     }
 
-    /// <summary>Makes some servers observers, but never all. In some lists, servers have moved.</summary>
+    /// <summary>
+    /// Generates the lines of a members file for the given servers. It may make some of them observers, but keeps at least one voter, and
+    /// may list some at their alternative address.
+    /// </summary>
     private List<WantedLine> LinesOf(List<ServerId> servers)
     {
         var voter = servers[_chance.Below(servers.Count)];

@@ -1,10 +1,12 @@
 namespace Quorate.Simulation;
 
-/// <summary>Simulates the environment of servers with an autopilot: their members files, and the swapping of their disks.</summary>
+/// <summary>
+/// Simulates the orchestrator and operator of servers that use the autopilot: it writes their members files and swaps their disks.
+/// </summary>
 /// <remarks>
-/// In the calm, all servers get the latest desired member list, and run at its addresses. The simulated operator intervenes only as the
-/// guides instruct: it wipes a replaced disk that has returned, reverts an address change that the leader reports, and corrects the server
-/// lines if wrong addresses have left the cluster without a leader.
+/// Once fault injection ends, all servers get the latest desired member list, and run at the addresses in it. The simulated operator
+/// intervenes only as the guides instruct: it wipes an old disk that reappears after being replaced, reverts an address change that the
+/// leader declines to apply, and corrects the members files if wrong addresses have left the cluster without a leader.
 /// </remarks>
 internal sealed class Orchestrator
 {
@@ -15,16 +17,19 @@ internal sealed class Orchestrator
 
     private sealed class Machine(IReadOnlyList<WantedLine> founders)
     {
-        /// <summary>The servers in the last usable file.</summary>
+        /// <summary>The servers listed in the last valid members file on this machine.</summary>
         public IReadOnlyList<WantedLine> Lines { get; set; } = founders;
         public bool IsFileUsable { get; set; } = true;
         public bool NamesFounders { get; set; } = true;
 
-        /// <summary>The server's own line at its last start, which determines its address; null if it refused to start.</summary>
+        /// <summary>
+        /// The <c>server.N</c> line that the server identified as its own when it last started, which determines where it listens. Null if
+        /// it refused to start.
+        /// </summary>
         public EnsembleMember? Own { get; set; }
         public bool IsRefused { get; set; }
 
-        /// <summary>The id of the server's disk; 0 until the disk belongs to the ensemble.</summary>
+        /// <summary>The id of the server's disk, or 0 if the server has not yet joined the cluster with this disk.</summary>
         public ulong DiskId { get; set; }
         public RemovedDisk? Removed { get; set; }
     }
@@ -44,11 +49,14 @@ internal sealed class Orchestrator
             world.AddressBook.Place(new WantedLine(id).ToLine());
     }
 
-    /// <summary>Finds a starting server's own line in its members file or data directory. Returns false if it refuses to start.</summary>
+    /// <summary>
+    /// Finds the <c>server.N</c> line that describes the given starting server, in its members file or its data directory. Returns false if
+    /// there is none, in which case the server refuses to start.
+    /// </summary>
     public bool TryFindOwnLine(MemberComputer member)
     {
         var machine = _machines[member.Node];
-        // About half of the servers have no myid file, like a pod.
+        // About half of the servers have no myid file, like a Kubernetes pod, and must identify themselves by host name.
         ServerId? id = _world.Scenario.Choice($"myid {member.Id}").Below(2) == 0 ? member.Id : null;
         machine.Own = machine.IsFileUsable ? StartRule.FindOwnLine(LinesOf(machine), id, WantedLine.HostOf(member.Id), ReadFolder) : null;
         machine.IsRefused = machine.Own is null;
@@ -86,11 +94,13 @@ internal sealed class Orchestrator
         };
     }
 
-    /// <summary>Changes the file of a server. Without a voter, the file is malformed.</summary>
+    /// <summary>
+    /// Replaces the given server's members file with <paramref name="wanted"/>. A list without any voter stands for a malformed file.
+    /// </summary>
     public void WriteFile(MemberComputer member, IReadOnlyList<WantedLine> wanted)
     {
         if (_world.HistoryCheckers.CommittedHistory.Last == LogIndex.Zero)
-            return;   // the founders need their file until the ensemble exists
+            return;   // Leave the file unchanged until the cluster has formed, because the initial members need it to bootstrap.
         var machine = _machines[member.Node];
         machine.IsFileUsable = wanted.Any(static line => !line.IsObserver);
         if (machine.IsFileUsable)
@@ -116,7 +126,10 @@ internal sealed class Orchestrator
             _machines[member.Node].DiskId = identity.DiskId;
     }
 
-    /// <summary>Runs the once-per-second tasks of hosts and their supervisors.</summary>
+    /// <summary>
+    /// Runs once per second, and passes each server its members file, as a real host does. After fault injection has ended, it also makes
+    /// the operator's repairs.
+    /// </summary>
     public void Tick()
     {
         if (_world.Phase >= Phase.Calm)
@@ -168,7 +181,8 @@ internal sealed class Orchestrator
     }
 
     /// <summary>
-    /// Simulates a supervisor that keeps restarting a failed server. A retry can succeed only after the members file changes.
+    /// Starts the given server if its last start was refused. This stands in for a supervisor that retries continuously, because a retry
+    /// can succeed only after the members file has changed.
     /// </summary>
     private void StartIfRefused(MemberComputer member)
     {
@@ -217,7 +231,10 @@ internal sealed class Orchestrator
         return _world.AddressBook.Listed.Find(line.Id)?.PeerAddress == moved.ToLine().PeerAddress ? moved : line with { HasMoved = false };
     }
 
-    /// <summary>Reverts the address changes in the members file that the leader reports it will not apply.</summary>
+    /// <summary>
+    /// Reverts a member's address in the desired list if the leader reports that it differs from the membership, because the autopilot
+    /// never changes a member's address.
+    /// </summary>
     private void TakeBackReportedAddresses()
     {
         if (_world.Leader?.Server is not { } leader)
@@ -237,7 +254,8 @@ internal sealed class Orchestrator
         machine.Removed = new(machine.DiskId, member.Disk.Flushed());
         machine.DiskId = next.DiskId;
         member.Wipe();
-        member.AllowUp();   // undoes Wipe's ForceDown; the one above keeps the server down
+        // Wipe calls ForceDown itself, so undo that call. The ForceDown above still keeps the server down while the disk is loaded.
+        member.AllowUp();
         member.Disk.Load(next.Files);
         member.AllowUp();
     }
@@ -245,7 +263,7 @@ internal sealed class Orchestrator
     /// <summary>Returns whether both the latest and the applied membership keep a majority without this server's disk.</summary>
     private bool KeepsMajorityWithout(ServerId id)
     {
-        // A pending reconfig could still make this disk part of the next majority.
+        // Answer no while a reconfig is pending, because the next membership might need this server's disk for its majority.
         if (_world.Leader is not { Server: { Leads: true, HasPendingReconfig: false } server } leader)
             return false;
         var isOutdated = _world.HistoryCheckers.CommittedHistory.Last > leader.AppliedIndex;

@@ -1,9 +1,12 @@
 namespace Quorate.Simulation;
 
-/// <summary>A line in a file of wanted members, written as in 3, 3:observer, 3:moved and 3:observer:moved.</summary>
+/// <summary>
+/// One server's entry in the autopilot's members file. Scenarios write it as <c>3</c>, <c>3:observer</c>, <c>3:moved</c> or
+/// <c>3:observer:moved</c>.
+/// </summary>
 /// <param name="Id">The server.</param>
-/// <param name="IsObserver">Whether the server is to have no vote.</param>
-/// <param name="HasMoved">Whether the line has the second of the two addresses that each server can have.</param>
+/// <param name="IsObserver">Whether the server should be a non-voting observer.</param>
+/// <param name="HasMoved">Whether the entry lists the server's alternative address instead of its initial one.</param>
 internal readonly record struct WantedLine(ServerId Id, bool IsObserver = false, bool HasMoved = false)
 {
     private const string Observer = "observer", Moved = "moved";

@@ -83,7 +83,8 @@ public static class Chaos
         if (!twice)
             return first.Run;
         var second = Run(readsCode: false);
-        // An application's libraries may do one-time initialization that its author cannot control, so compare two warmed-up runs.
+        // The first run may differ only because an application's libraries did one-time initialization, which its author cannot control.
+        // Run the seed once more, and compare the two warmed-up runs.
         if (second.Outcome.Digest != first.Outcome.Digest && first.Run.HasApplications && second.Outcome.Violation is null)
             first = Run(readsCode: false);
         if (second.Outcome.Digest != first.Outcome.Digest || second.Outcome.Violation is not null)

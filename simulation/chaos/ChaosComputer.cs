@@ -52,7 +52,10 @@ public sealed class ChaosComputer
         _programs.Add(() => program(this));
     }
 
-    /// <summary>Installs an application. The factory creates its process each time the machine starts.</summary>
+    /// <summary>
+    /// Sets the application that this machine runs. <paramref name="newApplication"/> is called to create its process each time the machine
+    /// starts.
+    /// </summary>
     internal void Install(Func<ProgramComputer, ProgramRun> newApplication)
     {
         _run.RequireNotStarted("RunApplication must be called");

@@ -14,8 +14,8 @@ public sealed class ChaosDatabase : ChaosResource
     private protected override bool MayBeSlow => !_run.IsCalm;
 
     /// <summary>
-    /// Returns a part of the database that tracks its own highest token, such as an order or a partition. The database's actions and
-    /// requirements cover all of its keys.
+    /// Returns the part of the database for the given key, such as one order or partition, which tracks its own highest fencing token. The
+    /// parent database's recorded actions and requirements include all of its keys.
     /// </summary>
     /// <param name="key">The resource name that your code passes to <see cref="SqlFence.GuardAsync"/>.</param>
     public ChaosDatabase Key(string key)
@@ -26,8 +26,8 @@ public sealed class ChaosDatabase : ChaosResource
     }
 
     /// <summary>
-    /// Sends a transaction. It arrives within milliseconds, or up to 30 seconds later during a storm, even if the sender has crashed or
-    /// cancelled.
+    /// Sends a transaction with a fencing token. It reaches the database within milliseconds, or up to 30 seconds later while faults are
+    /// being injected, even if the sender has crashed or cancelled in the meantime.
     /// </summary>
     /// <param name="token">The sender's fencing token.</param>
     /// <param name="what">A description for reports, such as "add invoice 7".</param>
@@ -49,8 +49,8 @@ public sealed class ChaosDatabase : ChaosResource
         new(TransactAsync(token, what, WithResult(transaction), cancellationToken).AsTask());
 
     /// <summary>
-    /// Sends a transaction without a fencing token. It is delayed like any other but never rejected. Your own invariants are checked after
-    /// it runs, but it does not count toward the database's requirements.
+    /// Sends a transaction without a fencing token. It is delayed like a fenced transaction, but is never rejected. Your own invariants are
+    /// checked after it runs, but the database's built-in requirements, such as <c>NeverTwoActors</c>, ignore it.
     /// </summary>
     /// <param name="what">A description for reports, such as "count the invoices".</param>
     /// <param name="transaction">A function that atomically reads and modifies the data. Exceptions propagate to the sender.</param>

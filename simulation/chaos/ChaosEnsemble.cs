@@ -22,7 +22,8 @@ public sealed class ChaosEnsemble
     public string ConnectionString => Programs.ProgramTransport.ConnectionString(Members);
 
     /// <summary>
-    /// Gets the earliest wall-clock time on any member. Clocks jump during a storm, and a scheduled job also waits for the cluster's clock.
+    /// Gets the earliest of the members' current wall-clock times, which can differ because faults make clocks jump. Use it to decide
+    /// whether a scheduled job must have run: a job waits until it is due by the cluster's clock as well as its own.
     /// </summary>
     public DateTimeOffset EarliestTime => DateTimeOffset.FromUnixTimeMilliseconds(_run.EarliestMemberTime.Milliseconds);
 }

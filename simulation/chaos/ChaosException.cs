@@ -9,7 +9,8 @@ public sealed class ChaosException : Exception
         : base(message) => (Verdict, Seed, Scenario, Page) = (verdict, seed, scenario, page);
 
     /// <summary>
-    /// Gets the failure name: a requirement such as StaleMaster, Exception if your code threw, or Escape if code escaped the simulation.
+    /// Gets the name of the failure: that of the violated requirement, such as <c>StaleMaster</c>; <c>Exception</c> if your code threw; or
+    /// <c>Escape</c> if code ran outside the simulator's control.
     /// </summary>
     public string Verdict { get; }
 
@@ -25,6 +26,6 @@ public sealed class ChaosException : Exception
     /// <summary>Gets the scenario events that explain the failure, one per line, or <see langword="null"/>.</summary>
     public string? Story { get; internal init; }
 
-    /// <summary>Gets the path of the page that illustrates the failure, or <see langword="null"/> if none was generated.</summary>
+    /// <summary>Gets the path of the HTML page with a diagram of the failure, or <see langword="null"/> if none was generated.</summary>
     public string? Page { get; }
 }

@@ -21,7 +21,8 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
         text.Append(CultureInfo.InvariantCulture, $"{_violation.Checker} at {_violation.At}: {_violation.Text}\n\n");
         text.Append(CultureInfo.InvariantCulture, $"Seed {seed}. To reproduce it, run the same test with {Chaos.SeedVariable}={seed}, ");
         text.Append(CultureInfo.InvariantCulture, $"or call Chaos.Replay({seed}, world).\n");
-        // Code that leaves the simulation does so at a different time in each run, so the scenario cannot be shrunk.
+        // Do not shrink an escape. Code that ran outside the simulator's control, such as on the thread pool, has different timing in each
+        // run, so the failure is not reproducible.
         if (_violation.Checker == nameof(Programs.Escape))
             return new(_violation.Checker, seed, text.ToString().TrimEnd());
         var (scenario, verdict, runs) = shrinks ? Shrink() : (outcome.Scenario, _violation, 0);
@@ -43,7 +44,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
         };
     }
 
-    /// <summary>Creates the exception for two different runs of the same seed. It names the first difference.</summary>
+    /// <summary>Creates the exception for a seed whose two runs behaved differently. The message says where they first diverged.</summary>
     public static ChaosException NotRepeatable(ulong seed, ChaosRun one, ChaosRun other, Violation? violation)
     {
         var (first, second) = (one.WorldThread.Turns!, other.WorldThread.Turns!);

@@ -15,7 +15,10 @@ public class ChaosResource
     private readonly SortedDictionary<string, int> _sent = new(StringComparer.Ordinal);
     private readonly List<Act> _acts = [];
 
-    /// <summary>This resource and, if it is a key, its parent databases. An action is recorded in all of them.</summary>
+    /// <summary>
+    /// This resource and, if it was created by <c>ChaosDatabase.Key</c>, the databases that contain it. Each action is recorded in all of
+    /// them.
+    /// </summary>
     private readonly ChaosResource[] _selfAndParents;
 
     internal ChaosResource(ChaosRun run, string name, bool comparesTokens, ChaosResource? parent = null)
@@ -44,7 +47,8 @@ public class ChaosResource
     public Requirement NeverAcceptsOlder { get; }
 
     /// <summary>
-    /// Gets the requirement that at least one action was accepted in each calm period so far, and at least one in the run.
+    /// Gets the liveness requirement that the resource has accepted at least one action during each fault-free (<c>CalmAsync</c>) period so
+    /// far. A run without such a period must still have at least one accepted action.
     /// </summary>
     public Requirement KeepsAdvancing { get; }
 
@@ -53,10 +57,14 @@ public class ChaosResource
     /// <summary>All actions in the order in which they were sent.</summary>
     internal List<TimedAct> History { get; } = [];
 
-    /// <summary>The first action that violated each of the two checkers.</summary>
+    /// <summary>
+    /// The first action that violated <c>NeverTwoActors</c>, and the first that violated <c>NeverAcceptsOlder</c>, if any.
+    /// </summary>
     internal List<StaleAct> Violations { get; } = [];
 
-    /// <summary>Whether an action that is sent now may take seconds.</summary>
+    /// <summary>
+    /// Whether an action that is sent now may be given a long random delay, of up to 30 seconds, instead of the usual milliseconds.
+    /// </summary>
     private protected virtual bool MayBeSlow => true;
 
     /// <summary>
@@ -127,13 +135,19 @@ public class ChaosResource
     /// <inheritdoc cref="SendAsync(Lease, string, TimeSpan?)"/>
     public void Send(Lease lease, string what = "", TimeSpan? delay = null) => _ = SendAsync(lease, what, delay).AsTask();
 
-    /// <summary>Returns whether an invariant has failed only because the applications have yet to set up this resource.</summary>
+    /// <summary>
+    /// Returns whether an invariant threw the given exception only because the applications have not yet set up this resource, so that the
+    /// exception should be ignored for now.
+    /// </summary>
     internal virtual bool IsPremature(Exception problem) => false;
 
     /// <summary>Frees unmanaged resources, such as files, after the simulation has ended.</summary>
     internal virtual void Release() { }
 
-    /// <summary>Records a request that the calling program sends now, and whether its lease for the token is still valid.</summary>
+    /// <summary>
+    /// Records that the calling program is sending a request now, noting whether the lease that the given fencing token came from is still
+    /// valid.
+    /// </summary>
     internal TimedAct Begin(long? token, string what) => Begin(token, MayAct(token), what, isDelayed: true);
 
     /// <summary>Checks mutual exclusion at the time when an action is sent.</summary>
@@ -145,7 +159,10 @@ public class ChaosResource
             _run.CheckInvariants(act);
     }
 
-    /// <summary>Records the arrival of an action, and compares its token.</summary>
+    /// <summary>
+    /// Records that the given action has reached the resource, and accepts or rejects it by its fencing token. An action without a token is
+    /// always accepted.
+    /// </summary>
     internal void Arrive(TimedAct act)
     {
         act.Arrived = _run.Now;
@@ -159,7 +176,10 @@ public class ChaosResource
         RecordViolations(act);
     }
 
-    /// <summary>Sends a request, and returns its answer.</summary>
+    /// <summary>
+    /// Sends a request to the resource with a simulated delay. On arrival, <paramref name="respond"/> is told whether the fencing token was
+    /// accepted, and its result completes the returned task.
+    /// </summary>
     private protected Task<T> Call<T>(long? token, string what, Func<bool, T> respond, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
@@ -186,9 +206,10 @@ public class ChaosResource
 
     /// <summary>Returns a function that a simulation event uses to complete the caller's task.</summary>
     /// <remarks>
-    /// A program's task completes directly in the event, where there is no synchronization context. Libraries that await it with
-    /// ConfigureAwait(false), such as HttpClient, therefore continue inline on the simulation thread. In an application, all code would
-    /// continue inline, even during a pause or after a crash, so the completion is posted to its process's queue instead.
+    /// For a program started with <c>Run</c>, the task is completed directly in the simulation event, where there is no synchronization
+    /// context. Libraries that await it with ConfigureAwait(false), such as HttpClient, therefore continue inline and stay on the
+    /// simulation thread. For <c>RunApplication</c>, all of the application's code would then continue inline, even while its machine is
+    /// paused or crashed, so the completion is posted to its process's queue instead.
     /// </remarks>
     private Action<Action> ReplyToCaller()
     {
@@ -231,7 +252,10 @@ public class ChaosResource
 
     private StaleAct? ViolationOf(Checker checker) => Violations.Find(found => found.Name == checker.Name);
 
-    /// <summary>Records an action if it is the first that violates one of the checkers, and returns whether it is.</summary>
+    /// <summary>
+    /// Adds the given action to <c>Violations</c> if it is the first to violate mutual exclusion or fencing token order. Returns whether it
+    /// was added.
+    /// </summary>
     private bool RecordViolations(TimedAct act)
     {
         var before = Violations.Count;

@@ -4,8 +4,9 @@ using Quorate.Simulation.Timelines;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A run of a user's world, from a seed or from a scenario. The code that describes the world runs like a program. Until its first
-/// StormAsync or CalmAsync it sets up the world. After that, it continues each time that the requested period has passed.
+/// One run of a user's chaos test, from a seed or a scenario. The test body runs on the simulation thread, like the programs under test. It
+/// sets up the world until it first awaits StormAsync or CalmAsync, and resumes each time that the awaited period of virtual time has
+/// passed.
 /// </summary>
 internal sealed class ChaosRun : IEventTarget
 {
@@ -14,7 +15,10 @@ internal sealed class ChaosRun : IEventTarget
     private static readonly TimeSpan InspectionInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan InvariantInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The extra time that an application gets to start its host after the test has ended.</summary>
+    /// <summary>
+    /// How much more virtual time an application gets to start its .NET host after the test body has finished, before it is reported as
+    /// never starting.
+    /// </summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
 
     /// <summary>How long after a fault ends it can still delay an application, through late calls and reconnects.</summary>
@@ -41,7 +45,7 @@ internal sealed class ChaosRun : IEventTarget
     private TrueTime _lastStormEnd = TrueTime.Start;
     private TrueTime? _lastDisturbedCall;
 
-    /// <summary>A period of virtual time that the code describing the world waits for.</summary>
+    /// <summary>A period of virtual time that the test body awaits, requested by StormAsync or CalmAsync.</summary>
     private sealed record Period(Faults Faults, TimeSpan Duration)
     {
         /// <summary>The name of the call that requested the period.</summary>
@@ -52,10 +56,10 @@ internal sealed class ChaosRun : IEventTarget
         public bool HasClockJumps { get; set; }
     }
 
-    /// <summary>Creates the world of a seed.</summary>
-    /// <param name="test">Describes the world.</param>
+    /// <summary>Creates a run whose faults are generated from the given seed.</summary>
+    /// <param name="test">The test body, which sets up the world.</param>
     /// <param name="seed">The seed.</param>
-    /// <param name="keepsTurns">Whether to record the schedule, to compare it with another run.</param>
+    /// <param name="keepsTurns">Whether to record when each machine runs, for comparison with a second run of the seed.</param>
     public ChaosRun(Func<ChaosWorld, Task> test, ulong seed, bool keepsTurns = false)
     {
         (_description, Seed) = (test, seed);
@@ -63,10 +67,13 @@ internal sealed class ChaosRun : IEventTarget
         _queue = new("the code that describes the world", WorldThread);
     }
 
-    /// <summary>Creates the world of a scenario.</summary>
-    /// <param name="test">Describes the world.</param>
+    /// <summary>Creates a run that replays the faults of the given scenario.</summary>
+    /// <param name="test">The test body, which sets up the world.</param>
     /// <param name="given">The scenario. Computers that it does not name stay off.</param>
-    /// <param name="expected">The requirement that an earlier run broke. If a stale action breaks it again, the run ends there.</param>
+    /// <param name="expected">
+    /// The requirement that an earlier run violated. If it is a resource's <c>NeverTwoActors</c> or <c>NeverAcceptsOlder</c>, it is checked
+    /// after every action, so that this run stops at the violation.
+    /// </param>
     /// <param name="diagramData">Records what the diagram shows.</param>
     public ChaosRun(Func<ChaosWorld, Task> test, Scenario given, Requirement? expected = null, DiagramData? diagramData = null)
         : this(test, given.Seed) => (_given, _expected, _diagramData) = (given, expected, diagramData);
@@ -75,10 +82,13 @@ internal sealed class ChaosRun : IEventTarget
 
     public WorldThread WorldThread { get; }
 
-    /// <summary>Whether to scan the code for calls that leave the simulation unnoticed. Once is enough for all runs of a world.</summary>
+    /// <summary>
+    /// Whether to scan the user's code for nondeterministic calls, such as DateTime.UtcNow, that cannot be detected at run time. The result
+    /// does not depend on the seed, so one scan per test is enough.
+    /// </summary>
     public bool ReadsCode { get; init; }
 
-    /// <summary>The true time in the world.</summary>
+    /// <summary>The simulator's global time, which is unaffected by clock drift and jumps.</summary>
     public TrueTime Now => _world?.Now ?? TrueTime.Start;
 
     /// <inheritdoc cref="ChaosEnsemble.EarliestTime"/>
@@ -89,7 +99,9 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>The time of a wall clock that no fault affects, in milliseconds since 1970.</summary>
     public long WallMilliseconds => _wallStart + Now.Ticks / TimeSpan.TicksPerMillisecond;
 
-    /// <summary>The number of events processed. Other threads read it.</summary>
+    /// <summary>
+    /// The number of simulation events processed so far. The watchdog reads it from another thread to detect a blocked run.
+    /// </summary>
     public long Progress => Volatile.Read(ref _world)?.Events.ProcessedCount ?? 0;
 
     /// <summary>Returns the name of a computer, given its node in the network.</summary>
@@ -102,33 +114,42 @@ internal sealed class ChaosRun : IEventTarget
     /// <inheritdoc cref="WorldThread.HasApplications"/>
     public bool HasApplications => WorldThread.HasApplications;
 
-    /// <summary>The assembly of the code that describes the world.</summary>
+    /// <summary>The assembly that contains the test body.</summary>
     public Assembly TestAssembly => _description.Method.Module.Assembly;
 
     /// <summary>Whether a fault has begun, or a call to a resource was delayed or lost.</summary>
     public bool HasHadFault => _lastDisturbedCall is not null || _world is { HasHadFault: true };
 
-    /// <summary>Whether an application exceeded its shutdown timeout at a time when a fault could have been the cause.</summary>
+    /// <summary>
+    /// Whether an application exceeded its shutdown timeout when a fault could have been the cause. If so, shutdown is tested again without
+    /// faults at the end of the run.
+    /// </summary>
     public bool HasExcusedShutdown { get; set; }
 
-    /// <summary>Whether the shutdown is being repeated without faults after the test. No long call delays are injected then.</summary>
+    /// <summary>
+    /// Whether the run is retesting application shutdown without faults, after the test body has finished. Calls to resources get no long
+    /// delays during that time.
+    /// </summary>
     public bool RepeatsShutdown { get; private set; }
 
-    /// <summary>The last time at which an application called an instance that was not up yet, or null.</summary>
+    /// <summary>
+    /// The last time at which an application called a service instance that was not up yet, or null. Errors caused by such a call are not
+    /// reported as bugs.
+    /// </summary>
     public TrueTime? LastEarlyCall { get; set; }
 
-    /// <summary>The fault classes of the current storm; none outside a storm.</summary>
+    /// <summary>The fault classes enabled by the StormAsync call in progress, or <c>Faults.None</c> if there is no such call.</summary>
     public Faults StormFaults => _period is { HasBegun: true } period ? period.Faults : Faults.None;
 
     public List<Requirement> Invariants { get; } = [];
 
-    /// <summary>The requirement that has ended the run, or null.</summary>
+    /// <summary>The requirement whose violation ended the run, or null.</summary>
     public Requirement? Broken { get; private set; }
 
     /// <summary>The action that has broken an invariant, or null.</summary>
     public TimedAct? BreakingAct { get; private set; }
 
-    /// <summary>Whether the code that describes the world waits for a calm.</summary>
+    /// <summary>Whether the test body is currently awaiting CalmAsync, a period without faults.</summary>
     public bool IsCalm => _period is { Faults: Faults.None };
 
     /// <summary>The time since the end of the last storm, or since the start; zero during a storm.</summary>
@@ -137,7 +158,9 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>The calm periods so far, including the current one.</summary>
     public IReadOnlyList<(TrueTime From, TrueTime To)> Calms => _calms;
 
-    /// <summary>The time from which no past fault can delay an application any longer.</summary>
+    /// <summary>
+    /// The time at which the aftereffects of the last fault end. From then on, a fault no longer excuses a slow application.
+    /// </summary>
     private TrueTime UndisturbedFrom
     {
         get
@@ -153,7 +176,8 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Runs the world to its end, or to the first violation.</summary>
     public Outcome Run()
     {
-        // Ignore exceptions in applications, which track their own failed tasks, including those failed by a resource.
+        // Watch for exceptions in unawaited tasks, but not inside applications. Each application tracks its own failed tasks, including
+        // those that a resource completes with an exception.
         using var faults = new UnobservedExceptions(() => HasApplications && !SimulatedContext.IsSimulated ? null : (CurrentProgram, Now));
         _faults = faults;
         Task? test = null;
@@ -161,7 +185,8 @@ internal sealed class ChaosRun : IEventTarget
         {
             _queue.Enter(() => test = _queue.Begin(() => _description(new(this))));
             if (test!.IsFaulted)
-                test.GetAwaiter().GetResult();   // time has not started: the description itself is wrong
+                // The test's setup code threw before the simulation started, so rethrow its exception directly.
+                test.GetAwaiter().GetResult();
             if (test.IsCompleted && _period is { } left)
                 throw NotAwaited(left);
             var scenario = _given ?? NewScenario();
@@ -224,21 +249,23 @@ internal sealed class ChaosRun : IEventTarget
         return resource as T ?? throw new ArgumentException($"{name} is a different kind of resource. Choose another name.", nameof(name));
     }
 
-    /// <summary>Throws if time has started, since the world can no longer be set up then.</summary>
+    /// <summary>Throws if the simulation has started, because the world can be set up only before that.</summary>
     public void RequireNotStarted(string what)
     {
         if (_world is not null)
             throw new InvalidOperationException($"{what} before the first Storm or Calm.");
     }
 
-    /// <summary>Excludes a type from the scan of the code.</summary>
+    /// <summary>Excludes the given type from the scan for nondeterministic calls.</summary>
     public void Trust(Type type)
     {
         RequireNotStarted("Trust must be called");
         _trusted.Add(UserCode.Outermost(type));
     }
 
-    /// <summary>Lets virtual time pass.</summary>
+    /// <summary>
+    /// Requests a period of virtual time with the given fault classes, and returns a task that completes when the period ends.
+    /// </summary>
     public Task PassTime(Faults faults, TimeSpan duration)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
@@ -255,7 +282,9 @@ internal sealed class ChaosRun : IEventTarget
             Require(requirement, after: null);
     }
 
-    /// <summary>Reports the first invariant that does not hold, in the middle of a storm or a calm.</summary>
+    /// <summary>
+    /// Checks the invariants added by <c>RequireAlways</c> while a period is still running, and reports the first that is violated.
+    /// </summary>
     /// <param name="after">The action that triggered the check, or null.</param>
     public void CheckInvariants(TimedAct? after)
     {
@@ -266,17 +295,20 @@ internal sealed class ChaosRun : IEventTarget
             }
             catch (Exception problem) when (Resources.Any(resource => resource.IsPremature(problem)))
             {
-                // If the invariant still cannot be checked at the end of the period, the test fails there.
+                // The invariant threw because its resource is not set up yet, so skip it for now. If it still throws at the end of the
+                // period, the test fails then.
             }
     }
 
     /// <summary>Records that a call to a resource was delayed or lost, which counts as a fault.</summary>
     public void CallDisturbed() => _lastDisturbedCall = Now;
 
-    /// <summary>Returns whether a fault may have held up an application at or after a time.</summary>
+    /// <summary>Returns whether a fault or its aftereffects may have delayed an application at or after the given time.</summary>
     public bool MayBeHeldUpSince(TrueTime time) => time < UndisturbedFrom;
 
-    /// <summary>Schedules an action that arrives later, whatever happens to its sender.</summary>
+    /// <summary>
+    /// Schedules <paramref name="arrival"/> to run after the given delay, even if the sending machine is paused or has crashed by then.
+    /// </summary>
     public void Deliver(TimeSpan delay, Action arrival)
     {
         if (_world is not { } world)
@@ -288,7 +320,9 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Records an action on a resource.</summary>
     public void Acted(Act act) => Acted(act.Who, act.Token.Value, act.What, act.ToString());
 
-    /// <summary>Records an action in the digest, and its description in the log and the diagram.</summary>
+    /// <summary>
+    /// Records an action on a resource: adds it to the run's determinism digest, and writes its description to the log and the diagram.
+    /// </summary>
     public void Acted(string who, long token, string what, string description)
     {
         if (_world is null)
@@ -311,8 +345,8 @@ internal sealed class ChaosRun : IEventTarget
         }
         if (what == ChecksInvariants)
         {
-            // Check periodically, because state can change without an action. Stop after the last period: invariants need not hold once the
-            // machines are switched off.
+            // Check the invariants periodically, because state can change without any action on a resource. Stop after the test's last
+            // period: invariants need not hold once the machines are switched off.
             if (_period is null)
                 return;
             CheckInvariants(after: null);
@@ -344,7 +378,10 @@ internal sealed class ChaosRun : IEventTarget
     }
 
     /// <summary>Sets all wall clocks to the latest time that any of them has shown.</summary>
-    /// <remarks>An earlier time would prolong the fault: correct code that has stored a timestamp waits until that has passed.</remarks>
+    /// <remarks>
+    /// Setting the clocks to an earlier time would prolong the clock jump's effect: correct code that stored a timestamp from a fast clock
+    /// would wait until that time comes again.
+    /// </remarks>
     private void SynchronizeClocks()
     {
         var clocks = _world!.Computers.Select(static computer => computer.Clock).ToList();
@@ -395,7 +432,7 @@ internal sealed class ChaosRun : IEventTarget
             RunFinalCalm();
     }
 
-    /// <summary>Stops all user code, and lets the ensemble come to rest and close the remaining sessions.</summary>
+    /// <summary>Ends the run: stops all user code, and lets the cluster settle and expire the remaining sessions without faults.</summary>
     private void RunFinalCalm()
     {
         var world = _world!;
@@ -416,8 +453,9 @@ internal sealed class ChaosRun : IEventTarget
     }
 
     /// <summary>
-    /// Shuts the applications down without faults. In a storm, some fault could explain nearly any slow shutdown, and would hide an
-    /// application that never stops. All of them are stopped, because the role that was slow, such as the leader's, may have moved.
+    /// Shuts all applications down again without faults, after a slow shutdown was excused. During fault injection nearly any slow shutdown
+    /// can be blamed on a fault, which would hide an application that never stops. Every application is stopped, because the role that made
+    /// one slow, such as being the leader, may have passed to another.
     /// </summary>
     private void RepeatShutdown()
     {
@@ -469,7 +507,10 @@ internal sealed class ChaosRun : IEventTarget
 
     private IEnumerable<TaskFailure> UnawaitedFailures() => Computers.SelectMany(static computer => computer.UnawaitedFailures());
 
-    /// <summary>Reports code that has left the simulation. This replaces any other violation, which would be unreliable.</summary>
+    /// <summary>
+    /// Reports code that ran outside the simulator's control, such as on the thread pool. This replaces any other violation, because the
+    /// results of such a run cannot be trusted.
+    /// </summary>
     private void ReportEscape()
     {
         WorldThread.AwaitPool();
@@ -485,7 +526,10 @@ internal sealed class ChaosRun : IEventTarget
             computer.StopPrograms();
     }
 
-    /// <summary>Processes events until a time or a condition. Returns false if a violation was found.</summary>
+    /// <summary>
+    /// Processes events until the time <paramref name="end"/>, or until <paramref name="isEnough"/> returns true. Returns false if a
+    /// violation was found.
+    /// </summary>
     private bool RunUntil(TrueTime end, Func<bool>? isEnough = null)
     {
         var world = _world!;
@@ -503,14 +547,14 @@ internal sealed class ChaosRun : IEventTarget
         return false;
     }
 
-    /// <summary>Scans all user code for calls that leave the simulation unnoticed.</summary>
+    /// <summary>Scans all user code for nondeterministic calls, such as DateTime.UtcNow, that cannot be detected at run time.</summary>
     private void ScanCode()
     {
         if (CodeScanner.Scan(_description, _computers.Values.SelectMany(static computer => computer.Programs), _trusted) is { } found)
             _world!.Checkers.Report(nameof(Escape), found);
     }
 
-    /// <summary>Checks that user code waits only for tasks of the simulation.</summary>
+    /// <summary>Reports user code that is awaiting a task that the simulator does not control.</summary>
     private void InspectPrograms()
     {
         foreach (var computer in Computers)
@@ -519,8 +563,8 @@ internal sealed class ChaosRun : IEventTarget
     }
 
     /// <summary>
-    /// Looks for exceptions in tasks that are not awaited. After a calm period this runs before the requirements, since such an exception
-    /// may be the reason why they fail.
+    /// Reports exceptions in tasks that nobody awaited. After a CalmAsync period, this runs before the test body resumes and checks its
+    /// requirements, because such an exception may be the real reason why they fail.
     /// </summary>
     /// <param name="before">
     /// A failed task that a program still references, and could await, counts only if it failed before this time.
@@ -578,7 +622,7 @@ internal sealed class ChaosRun : IEventTarget
         return own;
     }
 
-    /// <summary>Creates the scenario of the seed, without faults. Faults are drawn when a storm begins.</summary>
+    /// <summary>Generates this seed's scenario, without faults. The faults are generated later, for each StormAsync period.</summary>
     private Scenario NewScenario()
     {
         if (_computers.Count == 0)

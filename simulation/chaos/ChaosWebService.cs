@@ -30,7 +30,7 @@ public sealed class ChaosWebService : ChaosResource
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.PreconditionRequired));
         if (!FencingHeaders.TryParse(header.ToString(), out var token))
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.BadRequest));
-        // The sender may have disposed the content when the request arrives.
+        // Copy the body now, because the sender may have disposed the content by the time that the delayed request arrives.
         using var content = new MemoryStream();
         request.Content?.CopyTo(content, null, CancellationToken.None);
         var body = System.Text.Encoding.UTF8.GetString(content.ToArray());

@@ -39,7 +39,9 @@ public sealed class ChaosWorld
     public ChaosResource Resource(string name, bool comparesTokens = true) =>
         _run.ResourceOf(name, () => new ChaosResource(_run, name, comparesTokens));
 
-    /// <summary>Returns the guarded database with the specified name, creating it if necessary.</summary>
+    /// <summary>
+    /// Returns the simulated database with the specified name, creating it if necessary. Its transactions are guarded by fencing tokens.
+    /// </summary>
     /// <inheritdoc cref="Resource"/>
     public ChaosDatabase Database(string name, bool comparesTokens = true) =>
         _run.ResourceOf(name, () => new ChaosDatabase(_run, name, comparesTokens));
@@ -56,8 +58,8 @@ public sealed class ChaosWorld
 
     /// <summary>
     /// Excludes a type from the scan for uses of real time, randomness and hash codes, such as DateTime.UtcNow or Guid.NewGuid. Use this
-    /// method for code that does not run in the simulation, such as a production clock that your test replaces. If the code does run, it
-    /// shows up as a difference between two runs, except in the case of hash codes.
+    /// method for code that does not run in the simulation, such as a production clock that your test replaces. If the excluded code does
+    /// run, comparing two runs of a seed can still reveal its use of real time or randomness, but not its use of hash codes.
     /// </summary>
     /// <param name="type">The type to exclude, along with its nested types and lambdas.</param>
     /// <exception cref="InvalidOperationException">The simulation has already started.</exception>

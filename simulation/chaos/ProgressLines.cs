@@ -11,7 +11,10 @@ internal sealed class ProgressLines(string name)
     private long _printed = Stopwatch.GetTimestamp();
     private bool _isFirst = true;
 
-    /// <summary>Prints at most one line per interval. Applications run slowly, so their first line is printed immediately.</summary>
+    /// <summary>
+    /// Prints a progress line, at most once per <c>Interval</c>. Tests that run whole applications are slow, so their first line is printed
+    /// immediately.
+    /// </summary>
     public void Report(ChaosRun run, string progress)
     {
         var isDue = (_isFirst && run.HasApplications) || Stopwatch.GetElapsedTime(_printed) >= Interval;
@@ -25,7 +28,10 @@ internal sealed class ProgressLines(string name)
             WriteToTerminal(line);
     }
 
-    /// <summary>Bypasses the test runner, which buffers a test's output until it finishes, or drops it.</summary>
+    /// <summary>
+    /// Writes the line directly to the terminal, because the test runner either drops a test's output or buffers it until the test
+    /// finishes.
+    /// </summary>
     private static void WriteToTerminal(string line)
     {
         try

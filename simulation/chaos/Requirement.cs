@@ -23,6 +23,6 @@ public sealed class Requirement
     /// <summary>The resource that defines this requirement; null for a user-defined requirement.</summary>
     internal ChaosResource? Resource { get; init; }
 
-    /// <summary>Returns what is wrong and since when, or null if the requirement holds.</summary>
+    /// <summary>A function that returns the description and time of the violation, or null if the requirement holds.</summary>
     internal Func<(string Text, TrueTime At)?> Find { get; }
 }

@@ -3,18 +3,27 @@ using System.Runtime.ExceptionServices;
 
 namespace Quorate.Simulation;
 
-/// <summary>Runs worlds on a separate thread and detects code that blocks it. It measures real time, which no world depends on.</summary>
+/// <summary>
+/// Runs a simulation on a separate thread, and reports user code that blocks that thread. The watchdog uses real time, but does not affect
+/// the simulation's determinism.
+/// </summary>
 internal static class Watchdog
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a world may make no progress before its code is reported as blocking. No event takes nearly as long.</summary>
+    /// <summary>
+    /// How much real time may pass without a simulation event completing before the user's code is reported as blocking. No legitimate
+    /// event takes nearly this long.
+    /// </summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>The first start of an application loads and compiles its frameworks in one event, and the machine may be busy.</summary>
+    /// <summary>
+    /// The stall timeout for tests that run whole applications. It is longer because an application's first startup loads and JIT-compiles
+    /// its frameworks within a single simulation event, possibly on a busy machine.
+    /// </summary>
     private static readonly TimeSpan ApplicationStallTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>Runs a world.</summary>
+    /// <summary>Creates a run with <paramref name="world"/>, executes it on a watched thread, and returns its outcome.</summary>
     /// <exception cref="ChaosException">The code blocks the thread.</exception>
     public static Outcome Run(Func<ChaosRun> world, TimeSpan? timeout = null)
     {

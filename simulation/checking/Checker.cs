@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>A violation: the checker that reported it, its description and the true time.</summary>
 internal sealed record Violation(string Checker, string Text, TrueTime At)
 {
-    /// <summary>For a liveness violation, the stalled wait that caused it; otherwise null.</summary>
+    /// <summary>For a liveness violation, describes what the run was still waiting for; otherwise null.</summary>
     public Wait? Wait { get; init; }
 }
 
@@ -16,10 +16,10 @@ internal abstract class Checker
 {
     public virtual string Name => GetType().Name;
 
-    /// <summary>The first violation, without its time, or null.</summary>
+    /// <summary>The message of the first violation that this checker reported, or null.</summary>
     public string? Finding { get; private set; }
 
-    /// <summary>Called when a member's server starts on its disk.</summary>
+    /// <summary>Called each time that the given member's server process starts.</summary>
     public virtual void Started(ServerId member) { }
 
     /// <summary>Called when a member's server has ended: crashed, killed, stopped or failed.</summary>
@@ -28,10 +28,16 @@ internal abstract class Checker
     /// <summary>Called when a server stops because of an error, before <see cref="Ended"/>.</summary>
     public virtual void Failed(ServerId member, string reason) { }
 
-    /// <summary>Called when a member's disk is emptied on purpose, so that the member may forget everything.</summary>
+    /// <summary>
+    /// Called when the simulator deliberately wipes the given member's disk. From then on, a checker must not expect the member to remember
+    /// its earlier state.
+    /// </summary>
     public virtual void Wiped(ServerId member) { }
 
-    /// <summary>Called when a restored or imported ensemble starts. Its log continues after the index, and its terms still grow.</summary>
+    /// <summary>
+    /// Called when a new cluster starts from a restored or imported state. Its log continues after the index <paramref name="start"/>, and
+    /// its terms are higher than the old cluster's.
+    /// </summary>
     public virtual void CutOver(LogIndex start, bool losesWrites) { }
 
     /// <summary>See <see cref="ITrace.RoleChanged"/>.</summary>
@@ -43,7 +49,7 @@ internal abstract class Checker
     /// <summary>See <see cref="ITrace.Applied"/>.</summary>
     public virtual void Applied(ServerId member, in AppliedEntry entry) { }
 
-    /// <summary>Called in place of <see cref="Applied"/> for a transaction of ZooKeeper.</summary>
+    /// <summary>Called instead of <see cref="Applied"/> when a member applies a transaction imported from ZooKeeper's log.</summary>
     public virtual void Imported(ServerId member, LogIndex index, Zxid zxid, Digest digest) { }
 
     /// <summary>Called when a member has discarded an imported state that differed from the cluster's, and is now empty.</summary>
@@ -61,16 +67,21 @@ internal abstract class Checker
     /// <summary>Called at the beginning of each phase.</summary>
     public virtual void Entered(Phase phase, TrueTime now) { }
 
-    /// <summary>Called once per second of true time, for checks of the current state.</summary>
+    /// <summary>Called once per simulated second, so that a checker can examine the current state.</summary>
     public virtual void Inspect(TrueTime now) { }
 
-    /// <summary>Called at the end of the calm phase, to catch violations that a subsequent healed phase would hide.</summary>
+    /// <summary>
+    /// Called at the end of the calm phase, in which only a majority of members has to be healthy. Checks made here catch violations that
+    /// would be hidden once all members are healed.
+    /// </summary>
     public virtual void CalmEnding(TrueTime now) { }
 
     /// <summary>Called at the end of the run, for final checks.</summary>
     public virtual void RunEnding(TrueTime now) { }
 
-    /// <summary>The callback for a violation. It receives this checker and the stalled wait that caused the violation, if any.</summary>
+    /// <summary>
+    /// The callback that <c>Report</c> invokes. It receives this checker and, for a liveness violation, what the run was still waiting for.
+    /// </summary>
     internal Action<Checker, Wait?>? Reported { get; set; }
 
     /// <summary>Reports a violation. Only the first one counts.</summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>The checkers of a run, and the first violation that they found.</summary>
+/// <summary>Forwards simulation events to all checkers of a run, and keeps the first violation that any of them reports.</summary>
 internal sealed class Checkers(EventQueue events)
 {
     private Checker[] _checkers = [];
@@ -8,10 +8,12 @@ internal sealed class Checkers(EventQueue events)
     /// <summary>The first violation, or null. It ends the run.</summary>
     public Violation? Violation { get; private set; }
 
-    /// <summary>Messages of members and faults, in order.</summary>
+    /// <summary>The run's log, in time order: the members' log messages and state changes, and the injected faults.</summary>
     public List<LogLine> Log { get; } = [];
 
-    /// <summary>Replaces the checkers that are notified and can report.</summary>
+    /// <summary>
+    /// Replaces the set of active checkers. The previous checkers no longer receive events, and their reports are ignored.
+    /// </summary>
     public void Use(IEnumerable<Checker> checkers)
     {
         foreach (var previous in _checkers)
@@ -24,10 +26,13 @@ internal sealed class Checkers(EventQueue events)
     /// <summary>Reports a violation at the current time.</summary>
     public void Report(string checker, string text, Wait? wait = null) => Violation ??= new(checker, text, events.Now) { Wait = wait };
 
-    /// <summary>Reports a violation at an earlier time.</summary>
+    /// <summary>Reports a violation that was detected now but happened at the earlier time <paramref name="at"/>.</summary>
     public void Report(string checker, string text, TrueTime at) => Violation ??= new(checker, text, TrueTime.Earlier(at, events.Now));
 
-    /// <summary>Replaces any earlier violation, which this finding makes unreliable.</summary>
+    /// <summary>
+    /// Reports a violation that overrides any earlier one. Use it for a finding, such as code escaping the simulation, that makes the run's
+    /// other results unreliable.
+    /// </summary>
     public void ReplaceViolation(string checker, string text) => Violation = new(checker, text, events.Now);
 
     public void Write(string text, ServerId member = default) => Log.Add(new(events.Now, member, text));

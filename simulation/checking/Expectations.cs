@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Counts the events that a scenario expects, up to the end of the calm. Reports those that did not occur often enough.</summary>
+/// <summary>
+/// Checks a scenario's <c>expect</c> lines. It counts events such as elections until the end of the calm phase, and reports a count outside
+/// its expected range.
+/// </summary>
 internal sealed class Expectations(World world) : Checker
 {
     private readonly long[] _counts = new long[Enum.GetValues<RunEvent>().Length];
@@ -36,7 +39,7 @@ internal sealed class Expectations(World world) : Checker
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
         if (entry.Index <= _last)
-            return;   // another member applied it first
+            return;   // The entry was already counted when it was first applied.
         _last = entry.Index;
         if (entry is { Answer: ErrorCode.Ok, Command.Kind: CommandKind.CreateSession or CommandKind.Attach }
             && world.Leader?.Server?.Membership is { } membership && membership.Find(entry.Command.Origin) is null)

@@ -1,8 +1,11 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A task that raises a <see cref="DistributedBarrier"/> of its own, waits at it, and lifts it until the wait has ended.</summary>
+/// <summary>
+/// A task that tests a <see cref="DistributedBarrier"/> that no other task uses. It raises the barrier, starts waiting at it, and keeps
+/// trying to lift it until the wait completes.
+/// </summary>
 /// <param name="program">The program.</param>
-/// <param name="number">The position of the task in its program.</param>
+/// <param name="number">The task's number within its program, which makes the barrier's path unique.</param>
 internal sealed class BarrierTask(DotnetProgram program, int number) : DotnetTask(program)
 {
     private string Path => $"{ApiPaths.Barriers}/{Client}-{number}";

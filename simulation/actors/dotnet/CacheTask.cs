@@ -4,7 +4,8 @@ namespace Quorate.Simulation.Actors;
 internal sealed class CacheTask(DotnetProgram program) : DotnetTask(program)
 {
     private TreeCache? _cache;
-    private TreeSnapshot? _yielded;   // null unless the task waits for the next snapshot
+    // The latest snapshot yielded by ReadSnapshotsAsync, or null while the task is not enumerating snapshots.
+    private TreeSnapshot? _yielded;
     private string _root = "";
     private int _depth;
     private Zxid _shown, _checkedAt;

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A task that reads and writes a few znodes, on the connection or on one of its sessions.</summary>
+/// <summary>
+/// A task that reads and writes a few znodes, either through the <c>QuorateConnection</c> or directly through its current session.
+/// </summary>
 internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
 {
     private const int PipelineMax = 5;
@@ -14,7 +16,8 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
     protected override async Task Round()
     {
         var path = Any<string>(Paths);
-        // A session that has ended must reject the call, while the connection waits for the next one.
+        // Use both APIs, because they differ once the session has ended: a call on the session must fail, whereas a call on the connection
+        // waits for a new session.
         var session = OneIn(2) ? Connection.Current : null;
         await (Random.Below(16) switch
         {
@@ -120,7 +123,9 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
         }
     }
 
-    /// <summary>Makes several writes that cannot fail at a server, without waiting in between.</summary>
+    /// <summary>
+    /// Pipelines several unconditional writes, which a server has no reason to reject, and has the checker verify their outcomes.
+    /// </summary>
     private async Task Pipeline(QuorateSession session)
     {
         var writes = Enumerable.Range(0, 2 + (int)Random.Below(PipelineMax - 1)).Select(_ => new Request.SetData(ApiPaths.Data, NewData()));
@@ -129,7 +134,8 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
             call, patience: null,
             token => session.SetDataAsync(Local(ApiPaths.Data), ((Request.SetData)call.Request!).Data, cancellationToken: token),
             static stat => AnswerOf(stat))));
-        // A write that exceeds a client-side limit is rejected without affecting the rest of the pipeline.
+        // Leave writes that hit the client's request limit out of the check: they are rejected locally, without affecting the rest of the
+        // pipeline.
         Checkers.Results.CheckPipeline([.. calls.Where((_, i) => results[i].Problem is not TooManyRequestsException)]);
     }
 
@@ -149,7 +155,7 @@ internal sealed class CallTask(DotnetProgram program) : DotnetTask(program)
             _ => Ok with { Path = Program.Absolute("/") }),
     };
 
-    /// <summary>Makes one of the calls that only a session has.</summary>
+    /// <summary>Calls a random method that exists on <c>QuorateSession</c> but not on <c>QuorateConnection</c>.</summary>
     private Task CallSession(QuorateSession session, string path) => Random.Below(6) switch
     {
         0 => Send(

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A task that reads and changes a <see cref="SharedCounter"/>. Each change adds a unique amount, which identifies it.</summary>
+/// <summary>
+/// A task that reads and changes a <see cref="SharedCounter"/>. Each change adds a unique amount, so that the checker can tell which calls
+/// took effect.
+/// </summary>
 internal sealed class CounterTask(DotnetProgram program) : DotnetTask(program)
 {
     private long _lastRead;

@@ -3,8 +3,8 @@ using Quorate.Simulation.Programs;
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client machine that runs the .NET client and its recipes through their public API, as the chaos kit does. Its process has one
-/// connection at a time, which several tasks share.
+/// A simulated client machine that exercises the .NET client and its recipes through their public API. Its process has one connection at a
+/// time, which several tasks share.
 /// </summary>
 internal sealed class DotnetComputer(World world, ClientPlan plan, int node, DriftingClock clock)
     : ProgramComputer(world, $"client {plan.Number}", node, plan.Number, clock, new(), [])
@@ -16,7 +16,10 @@ internal sealed class DotnetComputer(World world, ClientPlan plan, int node, Dri
 
     public ClientPlan Plan => plan;
 
-    /// <summary>Whether the storm has ended. Each task then runs one more round without random cancellations, and goes idle.</summary>
+    /// <summary>
+    /// Whether the fault injection phase (the storm) has ended. Each task then runs one more round without random cancellations, and goes
+    /// idle.
+    /// </summary>
     public bool IsFinishing { get; private set; }
 
     /// <inheritdoc cref="DotnetProgram.Awaited"/>
@@ -47,7 +50,8 @@ internal sealed class DotnetComputer(World world, ClientPlan plan, int node, Dri
         if (WorldThread.Escape is { } escape)
             World.Checkers.Report("Determinism", escape.Describe());
         _program?.Check(isIdle: !Running!.HasWork && NextDeadline > now.Instant);
-        // Charge InputTime instead of BatchTime, which models servers and can be a large fraction of a heartbeat interval.
+        // The base class includes BatchTime in the simulated processing time. That cost models a server and can be a large fraction of a
+        // heartbeat interval, so use InputTime for this client instead.
         return busy - World.Scenario.BatchTime + World.Scenario.InputTime;
     }
 

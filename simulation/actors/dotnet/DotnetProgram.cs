@@ -12,7 +12,10 @@ internal sealed class DotnetProgram
     /// <summary>An event queue limit so low that a single transaction can exceed it.</summary>
     private const int FewEvents = 2;
 
-    /// <summary>Exceeds a recipe's retry delay after it hits a client limit or the fence, even on the slowest clock.</summary>
+    /// <summary>
+    /// How long the checks allow for a recipe to retry after it hit a client-side limit or found its lease expired. This exceeds the
+    /// recipe's retry delay even on the slowest clock.
+    /// </summary>
     private static readonly TimeSpan RecipePause = TimeSpan.FromMilliseconds(300);
 
     private readonly List<DotnetTask> _tasks;
@@ -33,7 +36,7 @@ internal sealed class DotnetProgram
         _hasChroot = random.Below(3) == 0;
         _lifetime = random.Below(3) == 0 ? random.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(8)) : null;
         HasFewEvents = random.Below(6) == 0;
-        // The programs of a world must be able to read each other's znodes.
+        // Make this choice once per scenario, not per program: all programs need the same credential to read each other's znodes.
         var isPrivate = scenario.Choice("dotnet credential").Below(3) == 0;
         DefaultAcl = isPrivate ? AclRule.Creator : AclRule.Open;
         var options = new QuorateOptions
@@ -67,19 +70,22 @@ internal sealed class DotnetProgram
 
     public IReadOnlyList<AclRule> DefaultAcl { get; }
 
-    /// <summary>Whether the queue of a watch may overflow.</summary>
+    /// <summary>Whether the program runs with a tiny <c>MaxQueuedEvents</c>, so that a watch's event queue may overflow.</summary>
     public bool HasFewEvents { get; }
 
     /// <summary>Whether the program has begun to dispose of its connection.</summary>
     public bool IsClosing { get; private set; }
 
-    /// <summary>Whether a session of the connection has ended in the log.</summary>
+    /// <summary>Whether the cluster has committed the close or expiry of any session that this connection has used.</summary>
     public bool HasLostSession => _sessions.Exists(session => !Checkers.Sessions.IsOpen(session.Id));
 
     /// <summary>The newest zxid in a reply to the current session.</summary>
     public Zxid Seen => Connection.Current is { } session ? Checkers.Sessions.Find(session.Id)!.Seen : Zxid.Zero;
 
-    /// <summary>The program's pending wait; null once all tasks are idle and their views of the final tree have been checked.</summary>
+    /// <summary>
+    /// Describes what the program is still waiting for. Null once all tasks are idle and their views have been checked against the final
+    /// tree.
+    /// </summary>
     public Wait? Awaited
     {
         get
@@ -93,11 +99,12 @@ internal sealed class DotnetProgram
         }
     }
 
-    /// <summary>Whether the tasks may reach a limit of the client.</summary>
+    /// <summary>Whether the client's limit on queued events or outstanding requests is set low enough for the tasks to hit it.</summary>
     public bool MayOverload => HasFewEvents || Plan.MaxOutstandingRequests < new QuorateOptions().MaxOutstandingRequests;
 
     /// <summary>
-    /// Whether a contender may still be backing off because it became eligible for the lock while the session was fenced.
+    /// Whether the session's lease was expired, or the machine paused, within the last <c>RecipePause</c>. A contender whose turn for the
+    /// lock came during that time may still be waiting to retry.
     /// </summary>
     public bool WasJustFenced => Computer.World.Now - TrueTime.Later(_fencedAt, Computer.PausedUntil) <= RecipePause;
 
@@ -156,8 +163,8 @@ internal sealed class DotnetProgram
     }
 
     /// <summary>
-    /// Returns whether the recipes of a connected session have no work left. A watch event arrives before any reply that reflects its
-    /// change, so the recipes' views must then match the tree at the last reply's zxid.
+    /// Returns whether the session's recipes have no work left. If so, their views must match the tree at the zxid of the last reply,
+    /// because a watch event always arrives before any reply that reflects the same change.
     /// </summary>
     private bool IsSettled(WireSession wire)
     {
@@ -166,7 +173,10 @@ internal sealed class DotnetProgram
         return !MayOverload || Computer.World.Now - TrueTime.Later(wire.ActiveAt, Computer.PausedUntil) > RecipePause;
     }
 
-    /// <summary>Records whether the fence was reached during a turn, even if a later reply in that turn has advanced it.</summary>
+    /// <summary>
+    /// Records the current time if the session's lease deadline (the fence) has passed. The previous deadline is checked too, because a
+    /// reply may have renewed the lease between its expiry and this check.
+    /// </summary>
     private void TrackFence(QuorateSession session)
     {
         if (Instant.Earlier(_previousFence, session.FenceAt) <= session.Now)

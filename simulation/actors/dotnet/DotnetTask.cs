@@ -1,13 +1,14 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>How a call has ended: with a value, or with an exception that has been checked.</summary>
+/// <summary>The result of an API call: either a value, or an exception that has already been reported to the checkers.</summary>
 internal readonly record struct CallResult<T>(T Value, Exception? Problem)
 {
     public bool IsOk => Problem is null;
 }
 
 /// <summary>
-/// A task of a program that uses the .NET client. It works in rounds, and reports all results and events to the checkers.
+/// The base class for the concurrent tasks of a simulated program that uses the .NET client. A task repeats <c>Round</c>, and reports all
+/// results and events to the checkers.
 /// </summary>
 /// <remarks>
 /// Its code must stay on the simulation thread: no Task.Run, no ConfigureAwait(false), and only the simulated clock. It works with server
@@ -20,7 +21,7 @@ internal abstract class DotnetTask(DotnetProgram program)
     private readonly List<ApiCall> _calls = [];
     private bool _isResting;
 
-    /// <summary>What the task waits for; null if it has done its last round.</summary>
+    /// <summary>Describes what the task is still waiting for, or null if it has finished its last round.</summary>
     public Wait? Awaited => _calls switch
     {
         _ when _isResting => null,
@@ -75,7 +76,10 @@ internal abstract class DotnetTask(DotnetProgram program)
     /// <summary>Checks the notifications that the task has received. Called when its program has nothing left to run.</summary>
     public virtual void CheckIdle() { }
 
-    /// <summary>Checks the task's view against the tree at the last zxid seen. Called when idle with no request in flight.</summary>
+    /// <summary>
+    /// Checks the task's view against the tree as of <paramref name="seen"/>, the zxid of the session's last reply. Called when the program
+    /// is idle and has no request in flight.
+    /// </summary>
     public virtual void CheckSettled(SessionId session, Zxid seen) { }
 
     protected abstract Task Round();
@@ -91,17 +95,23 @@ internal abstract class DotnetTask(DotnetProgram program)
 
     protected Task Think() => Task.Delay(Random.Between(ShortestDelay, 2 * program.Plan.ThinkTime), program.Computer.Time);
 
-    /// <summary>Returns a time of any magnitude between a round trip and a session timeout.</summary>
+    /// <summary>
+    /// Returns a random duration. Its upper bound is itself random, from 2 ms to the session timeout, so that both very short and long
+    /// durations are common.
+    /// </summary>
     protected TimeSpan AnyTime() =>
         Random.Between(TimeSpan.Zero, Any(2 * ShortestDelay, 40 * ShortestDelay, 400 * ShortestDelay, program.Plan.SessionTimeout));
 
-    /// <summary>Returns the delay before cancelling a call, or null to let it finish. After the storm it is always null.</summary>
+    /// <summary>
+    /// Returns a random delay after which to cancel a call, or null to let the call finish. Calls are never cancelled once the fault
+    /// injection phase has ended.
+    /// </summary>
     protected TimeSpan? Patience() => !IsFinishing && OneIn(5) ? AnyTime() : null;
 
-    /// <summary>Returns how long to follow a stream of changes.</summary>
+    /// <summary>Returns a random duration for which the task reads a stream of changes before cancelling it.</summary>
     protected TimeSpan AWhile() => Random.Between(ShortestDelay, 8 * program.Plan.ThinkTime);
 
-    /// <summary>Returns a text that no other call writes.</summary>
+    /// <summary>Returns a unique string to write, so that the checkers can tell which call wrote a value.</summary>
     protected string NewText() => $"{Checkers.Results.NextNumber()} of client {Client}";
 
     /// <summary>Creates the checkers' record of a recipe call that begins now.</summary>
@@ -111,11 +121,13 @@ internal abstract class DotnetTask(DotnetProgram program)
     /// <summary>Creates the checkers' record of a recipe call that begins now and changes persistent state.</summary>
     protected ApiCall NewWrite(string name) => NewCall(name) with { IsCounted = true, MayBeUnknown = true };
 
-    /// <summary>Describes a call that sends one request, and begins now.</summary>
+    /// <summary>Creates the checkers' record of an API call that begins now and sends only the given request.</summary>
     protected ApiCall NewCall(Request request) =>
         NewCall(ApiResults.NameOf(request)) with { Request = request, IsCounted = request.IsWrite, MayBeUnknown = request.IsWrite };
 
-    /// <summary>Makes a call, and checks its exception if it has one.</summary>
+    /// <summary>
+    /// Makes an API call. If it throws an expected exception, reports the exception to the checkers and returns it in the result.
+    /// </summary>
     /// <param name="call">The description of the call.</param>
     /// <param name="patience">When to cancel it; null for never.</param>
     /// <param name="make">Calls the API.</param>
@@ -140,11 +152,15 @@ internal abstract class DotnetTask(DotnetProgram program)
         }
     }
 
-    /// <summary>Makes a call without a result. Returns its exception, or null.</summary>
+    /// <summary>
+    /// Like <c>Call</c>, for an API method that returns no value. Returns the exception that the method threw, or null if it succeeded.
+    /// </summary>
     protected async Task<Exception?> Do(ApiCall call, TimeSpan? patience, Func<CancellationToken, ValueTask> make) =>
         (await Call(call, patience, token => WithResult(make(token)))).Problem;
 
-    /// <summary>Makes a call that sends one request, and compares its result with the reply.</summary>
+    /// <summary>
+    /// Makes an API call that sends a single request, and has the checkers compare the returned result with the server's reply on the wire.
+    /// </summary>
     /// <param name="call">The description of the call.</param>
     /// <param name="patience">When to cancel it; null for never.</param>
     /// <param name="make">Calls the API.</param>
@@ -156,8 +172,8 @@ internal abstract class DotnetTask(DotnetProgram program)
         var result = await Call(call, patience, make);
         if (result.IsOk)
             Checkers.Results.Answered(call, asAnswer(result.Value));
-        // The request timeout has two exceptions: removeWatches always waits for its reply, and a call on a closing session waits until the
-        // session has ended.
+        // The request timeout does not apply in two cases: removeWatches always waits for its reply, and a call on a closing session waits
+        // until the session has ended.
         var hasTimeout = call.Request!.Op != OpCode.RemoveWatches && !program.IsClosing;
         if (hasTimeout && program.Computer.PausedUntil <= call.At)
             Checkers.Results.CheckDuration(call, Now - begun, program.Plan.RequestTimeout);
@@ -200,7 +216,10 @@ internal abstract class DotnetTask(DotnetProgram program)
         return true;
     }
 
-    /// <summary>Returns whether the program or a fault can have caused an exception. Any other fails the run.</summary>
+    /// <summary>
+    /// Returns whether the given exception is explained by the program's own actions or by an injected fault. An unexplained exception
+    /// fails the run.
+    /// </summary>
     private bool HasCause(Exception problem, CancellationToken token) => problem switch
     {
         OperationCanceledException => token.IsCancellationRequested,

@@ -12,13 +12,13 @@ internal enum DotnetTaskKind
     ReadWriteLock,
     Semaphore,
     Election,
-    /// <summary>Asks for the leader of the election, and follows it.</summary>
+    /// <summary>Queries and watches who leads the election, without being a candidate.</summary>
     Observer,
     Registration,
-    /// <summary>Follows the instances of the service.</summary>
+    /// <summary>Watches the list of a service's registered instances.</summary>
     View,
     Group,
-    /// <summary>Deletes the znodes of contenders, instances and group members.</summary>
+    /// <summary>Deletes the znodes of lock contenders, service instances and group members, to test how their owners react.</summary>
     Evictor,
     Counter,
     Queue,

@@ -9,7 +9,7 @@ internal sealed class DoubleBarrierTask(DotnetProgram program) : DotnetTask(prog
 
     protected override async Task Round()
     {
-        // The znode of an earlier round with this name may still be there.
+        // Usually reuse the participant name, to cover the case in which its znode from an earlier round still exists.
         if (_party is null || OneIn(4))
             _party = $"party-{Checkers.Results.NextNumber()}";
         var party = _party;

@@ -24,7 +24,8 @@ internal sealed class GroupTask(DotnetProgram program, int number) : DotnetTask(
             await Close();
         if (_membership is not null)
             return;
-        // A restarted program uses the same names. It replaces its predecessor's znode if the data is equal, and waits otherwise.
+        // A restarted program reuses these member names, so the previous process's znode may still exist. Joining replaces that znode if it
+        // has the same data, and otherwise waits for it to disappear.
         var name = $"{Client}-{number}-{++_memberships}";
         _data = Any("one", "another");
         var call = NewCall($"join the group as {name}");

@@ -5,7 +5,9 @@ namespace Quorate.Simulation.Actors;
 /// some waits, and writes under the lock, sometimes after the lease has ended.
 /// </summary>
 /// <param name="program">The program.</param>
-/// <param name="queue">The path of the queue, which decides the recipe.</param>
+/// <param name="queue">
+/// The parent path of the contenders' znodes. It also selects the recipe: lock, read-write lock, semaphore or election.
+/// </param>
 internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask(program)
 {
     private (HeldLock Lock, Lease Lease)? _holding;
@@ -51,7 +53,8 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
         var call = NewCall($"acquire {queue}");
         var begun = Now;
         var result = await Call(call, Patience(), token => Acquire(options, sharing, timeout, token));
-        // A call may first wait for a session, and for the replies that decide its turn.
+        // Allow one session timeout on top of the acquire timeout: the call may also have to wait for a session, and for the replies that
+        // tell it whether it got the lock.
         if (timeout is { } limit && !Program.IsClosing && Program.Computer.PausedUntil <= call.At)
             Checkers.Results.CheckDuration(call, Now - begun, limit + Program.Plan.SessionTimeout);
         if (result.Value is { } lease)
@@ -89,7 +92,10 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
         };
     }
 
-    /// <summary>Leads each time that it is elected, until it is cancelled or resigns.</summary>
+    /// <summary>
+    /// Takes part in the election through <c>RunAsync</c>, and acts as leader each time that the task is elected, until the call is
+    /// cancelled or the task resigns.
+    /// </summary>
     private async Task RunElection(LeaseOptions options)
     {
         await using var election = Connection.Election(Local(queue), options);
@@ -103,7 +109,7 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
             }
             catch (TimeoutException reason) when (reason == resignation)
             {
-                // The election rethrows it when the work has stopped.
+                // Expected: RunAsync rethrows the exception passed to Resign, once the leader's work has stopped.
             }
         });
 

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A task that asks for the leader of the election, or follows it, without being a candidate.</summary>
+/// <summary>A task that queries or watches who leads the election, without being a candidate.</summary>
 internal sealed class ObserverTask(DotnetProgram program) : DotnetTask(program)
 {
     private (ApiCall Call, LeaderStatus Status)? _following;

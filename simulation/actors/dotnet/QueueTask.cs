@@ -25,7 +25,7 @@ internal sealed class QueueTask(DotnetProgram program) : DotnetTask(program)
     private async Task Dequeue(TimeSpan? patience, Func<CancellationToken, ValueTask<byte[]?>> dequeue)
     {
         var call = NewWrite(ApiResults.Dequeue) with { CancelsCleanly = true };
-        MayOwnEphemeral = true;   // waiting consumers queue for a lock
+        MayOwnEphemeral = true;   // A consumer that waits for an item contends for a lock, which creates an ephemeral znode.
         var result = await Call(call, patience, dequeue);
         MayOwnEphemeral = false;
         if (!result.IsOk)

@@ -1,10 +1,13 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A task that follows the instances of the service with a <see cref="ServiceView"/>, and picks among them.</summary>
+/// <summary>
+/// A task that watches a service's instances with a <see cref="ServiceView"/>, and has the view pick an instance after each change.
+/// </summary>
 internal sealed class ViewTask(DotnetProgram program) : DotnetTask(program)
 {
     private ServiceView? _view;
-    private IReadOnlyList<ServiceInstance>? _yielded;   // null unless the task waits for the next list
+    // The latest instance list yielded by ReadChangesAsync, or null while the task is not enumerating changes.
+    private IReadOnlyList<ServiceInstance>? _yielded;
 
     public override void CheckIdle()
     {

@@ -1,15 +1,17 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// Changes the membership as the super user. It takes the changes from the <see cref="ReconfigQueue"/>, one after the other. If the outcome
-/// of a reconfig is unknown, it is sent again, which is harmless if the first one succeeded.
+/// A simulated operator that logs in as the super user and sends the membership changes in the <see cref="ReconfigQueue"/>, one at a time.
+/// It resends a reconfig whose outcome is unknown, which is harmless even if the first attempt succeeded.
 /// </summary>
 internal sealed class Operator(ClientPlan plan, IActorPorts ports, ReconfigQueue reconfigs, Checkers checkers)
     : ProtocolClient(plan, ports)
 {
     public const string Name = "operator";
 
-    /// <summary>The digest of the super user on all servers with an operator. The credentials are super:secret.</summary>
+    /// <summary>
+    /// The super user digest that the servers are configured with in scenarios that have an operator. The credentials are super:secret.
+    /// </summary>
     public const string SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
 
     private const int TriesMax = 6;
@@ -21,7 +23,10 @@ internal sealed class Operator(ClientPlan plan, IActorPorts ports, ReconfigQueue
 
     public override bool IsFinished => reconfigs.IsEmpty && Unanswered == 0;
 
-    /// <summary>Does nothing: a change that has begun in the storm must be completed in the calm.</summary>
+    /// <summary>
+    /// Does nothing, so that the operator keeps working after fault injection ends: a membership change that it has started must still be
+    /// completed.
+    /// </summary>
     public override void Finish() { }
 
     protected override void Act()

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// The membership changes that the operator has not finished. They survive a crash of the operator's computer. Changes that have begun are
-/// finished after the storm.
+/// The membership changes that the simulated operator still has to make. The queue survives a crash of the operator's machine. A change
+/// that has been started is completed even after fault injection ends.
 /// </summary>
 /// <remarks>
 /// A server whose disk was wiped is always added back. A disk is wiped only if all voters are running and agree on the membership, and the
@@ -14,7 +14,8 @@ internal sealed class ReconfigQueue(World world)
 
     private readonly Queue<(MemberChange Change, ServerId[] Ids)> _requested = new();
     private readonly Queue<(MemberChange Change, ServerId[] Ids)> _required = new();
-    private (ServerId Id, ulong DiskId) _leaving;   // the member whose disk is emptied after its removal
+    // The member whose disk must be wiped once its removal succeeds, and the id of that disk.
+    private (ServerId Id, ulong DiskId) _leaving;
 
     /// <summary>Whether no changes are left.</summary>
     public bool IsEmpty => _requested.Count == 0 && _required.Count == 0 && world.Moves.NextChange() is null;
@@ -25,22 +26,24 @@ internal sealed class ReconfigQueue(World world)
     /// <summary>Queues a membership change. A change that wipes disks is split, so that only one is wiped at a time.</summary>
     public void Add(MemberChange change, ServerId[] ids)
     {
-        // Skip changes during a takeover. A member removed before it learns its cluster id could rejoin only with an empty disk.
+        // Skip membership changes while members are taking over from ZooKeeper. A member removed before it learns its cluster id could
+        // rejoin only with an empty disk.
         if (world.Members.Any(static member => member.IsTakingOver))
             return;
         foreach (var together in ids.Chunk(change is MemberChange.Replace or MemberChange.Renew ? 1 : byte.MaxValue))
             _requested.Enqueue((change, together));
     }
 
-    /// <summary>Returns the addresses with which the operator adds a server.</summary>
+    /// <summary>Returns the given server's addresses, which the operator puts into the reconfig that adds it.</summary>
     public EnsembleMember LineOf(ServerId id) => world.AddressBook.LineOf(id);
 
     /// <summary>Drops all changes that have not begun, at the end of the storm.</summary>
     public void DropPending() => _requested.Clear();
 
     /// <summary>
-    /// Returns the next change to request. A replacement is split into a removal and an addition. A request to accept a new disk is
-    /// repeated until the membership lists that disk, because the leader may not have noticed yet that the old disk is gone.
+    /// Gets the next membership change to send, and returns false if there is none. A <c>Replace</c> is split into a removal and an
+    /// addition. A <c>Renew</c>, which asks the cluster to accept a member's new disk, is returned repeatedly until the membership lists
+    /// that disk, because the leader may not yet have noticed that the old disk is gone.
     /// </summary>
     public bool TryNext(out MemberChange change, out ServerId[] ids)
     {
@@ -86,7 +89,8 @@ internal sealed class ReconfigQueue(World world)
 
     private void EmptyDisk(MemberChange change, ServerId id)
     {
-        // Operators wipe the disk either before or after removing the member. The disk id's parity chooses the order.
+        // A real operator may wipe the disk either before or after removing the member. Cover both orders, using the parity of the random
+        // disk id as a coin toss.
         var diskId = world.Leader!.Server!.Membership.Find(id)!.DiskId;
         _leaving = change == MemberChange.Replace && diskId % 2 == 1 ? (id, diskId) : default;
         if (_leaving == default)

@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// An application on the Java client that polls a znode. With a short think time it never pings, so only its member can notice that its
-/// session is in danger. With a long one, it sometimes sends a read, a write or a sync while a pong is outstanding.
+/// Simulates an application that polls a znode with ZooKeeper's Java client. If it polls often, it never pings, so only the server that it
+/// is connected to can notice that the session is about to expire. If it polls rarely, it does ping, and sometimes sends a read, write or
+/// sync while the ping is unanswered.
 /// </summary>
 internal sealed class JavaPoller(ClientPlan plan, IActorPorts ports) : JavaClient(plan, ports)
 {

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that stays connected but pings only when its session is at risk: after half of the timeout, when the leader logs the session as
-/// silent, or around the expiry. Its session may expire, but an answered ping must keep it alive.
+/// A client that stays connected but delays its pings, so that they race with the leader's session timers: at half the timeout, when the
+/// leader logs the session as silent, and at expiry. The session may expire, but a ping that is answered must keep it alive.
 /// </summary>
 internal sealed class LatePinger(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
@@ -13,8 +13,11 @@ internal sealed class LatePinger(ClientPlan plan, IActorPorts ports) : ProtocolC
     protected override void Act()
     {
         if (Ports.Random.Below(4) == 0)
-            SendRequest(new Request.Delete("/absent"));   // a write clears the silent state without a housekeeping entry
-        // Race with the entry that marks the session as silent or expired, which takes about 0.2 ms to 100 ms to commit.
+            // Sometimes write as well. The write's own log entry clears the session's silent mark, without a separate entry from the
+            // leader.
+            SendRequest(new Request.Delete("/absent"));
+        // Time the next ping to race with the log entry that marks the session as silent or expired. That entry takes about 0.2 ms to 100
+        // ms to commit.
         var near = TimeSpan.FromMicroseconds(200 << (int)Ports.Random.Below(10));
         Ping(Ports.Random.Below(4) switch
         {

@@ -1,7 +1,10 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client without a session that sends four-letter words to random members, in whatever state they are.</summary>
-/// <remarks>It does not check the answers. The checkers see whether an answer throws, takes too much work, or disturbs others.</remarks>
+/// <summary>A client without a session that sends four-letter words to random members, whatever state those members are in.</summary>
+/// <remarks>
+/// It ignores the replies. The checkers detect whether producing a reply throws an exception, takes too much work, or disturbs other
+/// clients.
+/// </remarks>
 internal sealed class MonitoringClient(ClientPlan plan, IActorPorts ports) : IActor
 {
     public const string Name = "monitoring";

@@ -38,7 +38,8 @@ internal sealed class NewClient(ClientPlan plan, IActorPorts ports, bool mustLog
     }
 
     /// <summary>
-    /// Counts even an error reply as being served, since the root's ACL or a limit may forbid the write. The model checks the result.
+    /// Closes the session once the write has a reply. An error other than throttling also counts as being served, because the root's ACL or
+    /// a limit may forbid the write. The reference model checks whether the result is correct.
     /// </summary>
     protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {

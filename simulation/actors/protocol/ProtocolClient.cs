@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client with its own implementation of the protocol, for behaviour that the real client never shows. It keeps its session for as long
-/// as possible, and leaves a server that has been silent for two thirds of the session timeout.
+/// The base class for simulated clients that speak the wire protocol directly, in order to behave in ways that the production client never
+/// does. It keeps its session for as long as possible, and disconnects from a server that has sent nothing for two thirds of the session
+/// timeout.
 /// </summary>
 internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IActor
 {
@@ -31,10 +32,13 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>Whether the session is connected, as far as the client knows.</summary>
     protected bool IsUp { get; private set; }
 
-    /// <summary>Whether the storm has ended.</summary>
+    /// <summary>Whether the fault injection phase (the storm) has ended, so that the client should wind down.</summary>
     protected bool IsFinishing { get; private set; }
 
-    /// <summary>Whether the client must keep working after the storm, because faults have delayed its required requests.</summary>
+    /// <summary>
+    /// Whether the client must keep working after fault injection has ended, because faults have delayed requests that its workload has to
+    /// complete.
+    /// </summary>
     protected virtual bool HasRequiredWork => false;
 
     /// <summary>The number of requests without a reply, not counting pings.</summary>
@@ -43,7 +47,10 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>The session timeout that the server granted last.</summary>
     protected TimeSpan Timeout => TimeSpan.FromMilliseconds(_session.Timeout);
 
-    /// <summary>When the newest request that has a reply was sent. The session lives for at least a timeout from then on.</summary>
+    /// <summary>
+    /// The send time of the latest ping or session handshake that was answered. The session must stay alive for at least one session
+    /// timeout after this time.
+    /// </summary>
     public Instant Confirmed { get; private set; }
 
     /// <summary>The session, as far as the client knows.</summary>
@@ -98,7 +105,10 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
                 Attached(frame);
     }
 
-    /// <summary>Runs when the client is connected and due. <see cref="Ping"/> and <see cref="Pause"/> schedule the next call.</summary>
+    /// <summary>
+    /// Performs the client's next action. Called at the scheduled time if the session is connected. Implementations schedule the next call
+    /// with <see cref="Ping"/>, <c>Sleep</c> or <see cref="Pause"/>.
+    /// </summary>
     protected abstract void Act();
 
     /// <summary>Returns the time between the loss of a connection and the next attempt.</summary>
@@ -107,10 +117,15 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>Sets the time of the next call of <see cref="Act"/>.</summary>
     protected void Sleep(TimeSpan time) => _next = Now + time;
 
-    /// <summary>Runs when the client is not connected and due.</summary>
+    /// <summary>
+    /// Starts a new connection attempt. Called instead of <c>Act</c> if the session is not connected at the scheduled time.
+    /// </summary>
     protected virtual void Reconnect() => Dial(plan.SessionTimeout);
 
-    /// <summary>Connects to a random member and requests the session with the given timeout. Without a reply it tries another.</summary>
+    /// <summary>
+    /// Connects to a member and sends a ConnectRequest with the given session timeout. If no reply arrives in time, the client tries the
+    /// next member.
+    /// </summary>
     protected void Dial(TimeSpan timeout)
     {
         Pause(_session.ReplyTimeout(isCalm: IsFinishing));
@@ -118,7 +133,10 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         _session.Ask(_zxid, timeout, AcceptsReadOnly);
     }
 
-    /// <summary>Requests the session on a connection that the client has opened itself.</summary>
+    /// <summary>
+    /// Sends the ConnectRequest on the current connection. For subclasses that open the connection themselves instead of calling
+    /// <c>Dial</c>.
+    /// </summary>
     protected void RequestSession()
     {
         _asked = Now;
@@ -133,7 +151,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         _next = Now + time;
     }
 
-    /// <summary>Sends a ping unless one is outstanding, and sets the time of the next call.</summary>
+    /// <summary>Sends a ping unless one is outstanding, and schedules the next call of <c>Act</c> after <paramref name="pause"/>.</summary>
     protected void Ping(TimeSpan pause)
     {
         _next = Now + pause;

@@ -1,11 +1,13 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>The session handshake and the request frames of simulated clients that do not use the real client's code.</summary>
+/// <summary>
+/// Performs the session handshake and encodes request frames for simulated clients that do not use the production client.
+/// </summary>
 internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
 {
     private readonly byte[] _password = new byte[ConnectResponse.PasswordLength];
     private readonly Arena _arena = new();
-    private int? _unanswered;   // the member of the last attempt, until it replies
+    private int? _unanswered;   // The index of the member that the last ConnectRequest was sent to, or null once it has replied.
 
     /// <summary>The session id, or 0 before the session is opened.</summary>
     public long Id { get; private set; }
@@ -14,17 +16,18 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     public int Timeout { get; private set; }
 
     /// <summary>
-    /// Returns the handshake timeout: short during the storm, and like the Java client's in the calm, when progress is required.
+    /// Returns how long to wait for a ConnectResponse. The wait is short while faults are being injected. Afterwards
+    /// (<paramref name="isCalm"/>), the client must make progress, so it waits as long as the Java client does.
     /// </summary>
     public TimeSpan ReplyTimeout(bool isCalm) =>
         isCalm ? CalmReplyTimeout(plan.SessionTimeout, ports.Members.Count) : plan.SessionTimeout / 8;
 
-    /// <summary>Returns how long a client waits for each member to grant its session in the calm.</summary>
+    /// <summary>Returns how long a client waits for one member's ConnectResponse once fault injection has ended.</summary>
     public static TimeSpan CalmReplyTimeout(TimeSpan sessionTimeout, int members) => sessionTimeout / Math.Min(members, 8);
 
     /// <summary>
-    /// Requests the session, or a new one if there is none. The first attempt goes to a random member. Further attempts try the members in
-    /// turn, as real clients do.
+    /// Connects to a member and sends a ConnectRequest that resumes the session, or opens a new one if there is none. The first attempt
+    /// goes to a random member. Further attempts try the members in turn, as real clients do.
     /// </summary>
     /// <param name="seen">The newest zxid that the client has seen.</param>
     /// <param name="timeout">The timeout to request, or null for the timeout of the plan.</param>
@@ -36,7 +39,7 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
         Request(seen, timeout, acceptsReadOnly);
     }
 
-    /// <summary>Requests the session on a connection that the client has opened itself.</summary>
+    /// <summary>Sends the ConnectRequest on the current connection, which the caller has already opened.</summary>
     public void Request(long seen, TimeSpan? timeout = null, bool acceptsReadOnly = false)
     {
         _arena.Clear();
@@ -68,7 +71,10 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     /// <summary>Makes further requests for the session carry a wrong password.</summary>
     public void ForgetPassword() => _password[0]++;
 
-    /// <summary>Reads the reply. If the session has ended, disconnects and returns false. The next request opens a new one.</summary>
+    /// <summary>
+    /// Reads the ConnectResponse, and returns whether the server granted the session. If the session has ended, this closes the connection,
+    /// and the next ConnectRequest opens a new session.
+    /// </summary>
     public bool IsGranted(ReadOnlySpan<byte> frame)
     {
         _unanswered = null;

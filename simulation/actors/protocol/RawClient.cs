@@ -3,15 +3,18 @@ using static Quorate.Simulation.Actors.RequestGenerator;
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that sends what the real client never does: malformed records, invalid frames and handshakes, sasl packets, requests before its
-/// session is granted, and writes to a read-only server. The checkers of histories check the replies. The client itself checks that a
-/// server answers nothing after a frame that must end the connection.
+/// A client that sends traffic that the production client never would: malformed records, invalid frames and handshakes, SASL packets,
+/// requests before the handshake completes, and writes to a read-only server. The history checkers verify the replies. The client itself
+/// checks that a server answers nothing after a frame that must make it close the connection.
 /// </summary>
 internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario scenario, Checkers checkers) : ProtocolClient(plan, ports)
 {
     public const string Name = "raw";
 
-    /// <summary>The workload that also sends dozens of requests before its session is granted, and claims future zxids.</summary>
+    /// <summary>
+    /// The name of a variant of this workload that pipelines dozens of requests before the handshake completes, and sends handshakes that
+    /// claim to have seen a future zxid.
+    /// </summary>
     public const string HastyName = "hasty";
 
     private const int UnanswerableXid = int.MaxValue, UnansweredMax = 4;
@@ -124,7 +127,10 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
         }
     }
 
-    /// <summary>Exceeds a small limit on the number of watches, or on their bytes.</summary>
+    /// <summary>
+    /// Adds 32 watches, with either short or very long paths, to exceed the server's limit on watch count or watch memory in scenarios that
+    /// set it low.
+    /// </summary>
     private void SendManyWatches()
     {
         var prefix = "/".PadRight(Any(Random, 2, 3000), 'w');
@@ -162,7 +168,8 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
     {
         Pause(Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4)));
         Ports.Connect(Any<ServerId>(Random, [.. Ports.Members]));
-        // Sessions that begin in read-only mode have negative ids, and no member knows their passwords.
+        // Send a malformed or truncated frame. That is the only option for a session opened in read-only mode (negative id): no member
+        // knows its password, so a wrong password would not be detected.
         if (Session.Value <= 0 || Random.Below(2) == 0)
         {
             Ports.Send([.. Int(Any(Random, 4, 4, 44)), .. Int(0)]);

@@ -1,9 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>
-/// A client that accepts a read-only server. It continues to read from a member that is cut off, and moves to another member if that one
-/// has a leader.
-/// </summary>
+/// <summary>A client that accepts read-only servers, so it keeps reading from a member that is partitioned from the majority.</summary>
 internal sealed class ReadOnlyClient(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
     public const string Name = "readonly";

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>Received bytes that a slow program has not read yet. It reads them in small portions.</summary>
+/// <summary>Buffers received bytes and releases them in small portions, to simulate a program that reads its socket slowly.</summary>
 internal sealed class SlowReadBuffer
 {
     private const int PortionBytes = 100;

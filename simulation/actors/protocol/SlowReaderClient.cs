@@ -9,8 +9,8 @@ internal sealed class SlowReaderClient : ProtocolClient
     public const string Name = "slowreader";
 
     /// <summary>
-    /// The most requests that this client keeps outstanding, and the size of an exists reply. A server stops reading at its own limit of
-    /// outstanding requests, and resumes when half of them are answered.
+    /// The maximum number of requests that this client keeps outstanding, and the size in bytes of an exists reply. The client tries to
+    /// exceed the server's limit on outstanding requests, at which the server stops reading the connection until half of them are answered.
     /// </summary>
     private const int UnansweredMax = 120, AnswerBytes = 88;
 
@@ -18,14 +18,14 @@ internal sealed class SlowReaderClient : ProtocolClient
     private readonly TimeSpan _pace;
 
     /// <param name="plan">The plan of the client.</param>
-    /// <param name="ports">The ports of the program.</param>
+    /// <param name="ports">The program's access to the simulated network and clock.</param>
     /// <param name="requests">The server's limit of unanswered requests per connection.</param>
     public SlowReaderClient(ClientPlan plan, IActorPorts ports, int requests)
         : base(plan, ports)
     {
         _ahead = Math.Min(2 * requests, UnansweredMax);
-        // The client needs one to three session timeouts to read half of the replies. The lower bound is half of the data that the host
-        // buffers before the server notices the slow reader.
+        // Choose a pace at which reading this many bytes takes one to three session timeouts, so that the connection stays throttled for
+        // that long. The 1 KiB minimum is half of what the host buffers before the server notices a slow reader.
         var bytes = Math.Max(AnswerBytes * _ahead / 4, 1 << 10);
         _pace = plan.SessionTimeout * (100 + (int)ports.Random.Below(200)) / bytes;
     }

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// Requests a different session timeout at each reconnect, and reconnects often. Sometimes it disconnects just before or after it receives
-/// the granted timeout, and stays away for nearly as long as the last timeout that it knows. Its session must survive
-/// (kernel/docs/design/sessions.md#shorter-timeouts).
+/// A client that reconnects often, and requests a different session timeout each time. Sometimes it disconnects around the time of the
+/// server's response, so it may not learn the new timeout, and then stays away for most of the last timeout that it knows of. Its session
+/// must survive (kernel/docs/design/sessions.md#shorter-timeouts).
 /// </summary>
 internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {

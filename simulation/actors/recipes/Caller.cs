@@ -6,8 +6,8 @@ namespace Quorate.Simulation.Actors;
 internal readonly record struct PastCall(TrueTime At, int Callee, bool IsAnswered);
 
 /// <summary>
-/// A client that watches the instances of a service, and calls them with the real table and balancer. If an instance is unreachable, the
-/// call is immediately retried on another.
+/// A client that watches the instances of a service, and sends calls to them using the production <c>InstanceTable</c> and load balancer.
+/// If an instance is unreachable, the call is immediately retried on another.
 /// </summary>
 internal sealed class Caller : PeriodicClient
 {
@@ -29,14 +29,15 @@ internal sealed class Caller : PeriodicClient
     private SessionId _session;
 
     /// <param name="plan">The plan of the client.</param>
-    /// <param name="ports">The ports of the program.</param>
-    /// <param name="settings">The settings of the real client.</param>
+    /// <param name="ports">The program's access to the simulated network and clock.</param>
+    /// <param name="settings">The settings of the client session.</param>
     /// <param name="checkers">The checkers of the run.</param>
     /// <param name="call">Calls the instance that runs on the client with the given number.</param>
     public Caller(ClientPlan plan, IActorPorts ports, ClientSettings settings, Checkers checkers, Func<int, CallOutcome> call)
         : base(plan, ports, settings)
     {
-        // A think time of 400 ms yields the production defaults. A faster caller gets shorter timeouts, so that they elapse within a run.
+        // Scale the discovery timeouts with the interval between calls (the think time), so that they can elapse within a short run. An
+        // interval of 400 ms gives the production defaults.
         var discovery = new DiscoverySettings
         {
             Zone = plan.Number % 2 == 1 ? ZoneOf(plan.Number) : null,

@@ -1,10 +1,11 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client program that contends for a lock, a permit or leadership, with the real recipe and the real client. It joins the queue, acts
-/// while it holds the lock, and releases it. In between it pauses, writes, gives up waiting and loses connections.
+/// A simulated program that contends for a lock, a semaphore permit or leadership, using the production recipe and client. It joins the
+/// queue, works while it holds the lock, and releases it. At random, it also delays its work, writes, gives up waiting and drops its
+/// connection.
 /// </summary>
-/// <remarks>After the storm it acquires the lock once more, to show that the queue still moves, and then leaves.</remarks>
+/// <remarks>After fault injection ends, it acquires and releases the lock once more, to show that the queue is not stuck.</remarks>
 internal sealed class ContenderClient : IActor
 {
     private static readonly byte[] NoPermissions = [.. AclList.Open[..7], 0, .. AclList.Open[8..]];
@@ -30,10 +31,12 @@ internal sealed class ContenderClient : IActor
 
     /// <param name="plan">The plan of the client.</param>
     /// <param name="workload">The lock workload.</param>
-    /// <param name="ports">The ports of the program.</param>
-    /// <param name="locks">Receives the locks that the program holds.</param>
-    /// <param name="settings">The settings of the real client.</param>
-    /// <param name="computer">The computer of the program. The checkers read its clock at true times, while it is up.</param>
+    /// <param name="ports">The program's access to the simulated network and clock.</param>
+    /// <param name="locks">Records each acquisition and release for the checkers.</param>
+    /// <param name="settings">The settings of the client session.</param>
+    /// <param name="computer">
+    /// The machine that runs the program. The checkers use its clock to tell whether the lease is valid at a given time.
+    /// </param>
     public ContenderClient(
         ClientPlan plan, LockWorkload workload, IActorPorts ports, LockHistory locks, ClientSettings settings, Computer computer)
     {
@@ -125,7 +128,10 @@ internal sealed class ContenderClient : IActor
 
     public void ResumeWork() => _isFinishing = false;
 
-    /// <summary>Handles the contender's due deadlines first, before the next event can advance the fence.</summary>
+    /// <summary>
+    /// Ticks the contender if its deadline has passed. This runs before each event, because a reply could extend the lease deadline (the
+    /// fence) and hide that the lease had already expired.
+    /// </summary>
     private void TickContender()
     {
         if (_contender is not null && DueAt <= Now)
@@ -206,7 +212,10 @@ internal sealed class ContenderClient : IActor
             Act(held, choice - _workload.Disconnects);
     }
 
-    /// <summary>Acts on the resource or writes to the tree, now or later. The caller has checked that the lease is valid.</summary>
+    /// <summary>
+    /// Uses the lock: accesses the protected external resource or makes a guarded write, immediately or after a delay, as selected by
+    /// <paramref name="choice"/>. The caller has checked that the lease is valid.
+    /// </summary>
     private void Act(HeldLock held, int choice)
     {
         if (choice < _workload.Acts)
@@ -216,7 +225,7 @@ internal sealed class ContenderClient : IActor
         else if ((choice -= _workload.ActsNextStep) < _workload.Sends)
             _lockHistory.Send(held, _ports.Random.Between(TimeSpan.Zero, 2 * _plan.SessionTimeout));
         else if (_guardedWriter is null || held.Sharing == LockSharing.Shared)
-            return;   // readers do not write
+            return;   // Guarded writes are off for this client, or it holds only a read lock.
         else if ((choice -= _workload.Sends) < _workload.GuardedWrites)
             _guardedWriter.Write(after: TimeSpan.Zero);
         else if (choice - _workload.GuardedWrites < _workload.PostponedWrites)
@@ -266,7 +275,7 @@ internal sealed class ContenderClient : IActor
     {
         contender.Step(input, _effects);
         _computer.World.StateInvariants?.ContenderStepped(_computer, contender);
-        // A request can complete during the call and produce new effects, so the current ones are copied first.
+        // Copy the effects before performing them: a request can complete synchronously and reenter this method, which reuses _effects.
         var effects = new (RecipeEffect Effect, byte[] Record)[_effects.Count];
         for (var i = 0; i < effects.Length; i++)
             effects[i] = (_effects[i], _effects.Record(_effects[i]).ToArray());
@@ -319,7 +328,10 @@ internal sealed class ContenderClient : IActor
     /// <summary>Returns the path of the contender's znode.</summary>
     private string Znode(Contender contender) => $"{_workload.Queue}/{Encoding.UTF8.GetString(contender.Name)}";
 
-    /// <summary>Sends a request. Requests that create, delete or use a guard are sometimes sent over a connection that breaks.</summary>
+    /// <summary>
+    /// Sends a request. After a create, delete or multi, it sometimes arranges to drop the connection, so that the request's outcome is
+    /// unknown.
+    /// </summary>
     private void Ask(ulong ticket, OpCode op, byte[] record)
     {
         _driver.Ask(ticket, op, record);

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>Deletes znodes of other clients without notice: sometimes the first in a lock's queue, or a service instance.</summary>
+/// <summary>
+/// A client that periodically deletes another client's znode without warning: either the head of a lock queue or a registered service
+/// instance.
+/// </summary>
 internal sealed class Evictor(ClientPlan plan, IActorPorts ports, LockHistory locks, ClientSettings settings)
     : PeriodicClient(plan, ports, settings)
 {

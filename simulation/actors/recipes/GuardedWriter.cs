@@ -1,13 +1,15 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// Writes to a sibling of the lock's znode on behalf of the holder, in transactions guarded by the lock. Some writes are sent long after
-/// the holder decided to make them. Unanswered writes are retried, in the next session if necessary.
+/// Makes writes for a lock holder, each in a transaction that starts with a guard: a check that the holder's znode still exists. Some
+/// writes are sent long after the holder decided to make them. Unanswered writes are retried, in the next session if necessary.
 /// </summary>
-/// <remarks>After the decision, neither the fence nor the session is checked again. The guard alone must stop late writes.</remarks>
-/// <param name="path">The path of the znode.</param>
+/// <remarks>
+/// Once a write is scheduled, neither the lease nor the session is checked again, so the guard alone must stop late writes.
+/// </remarks>
+/// <param name="path">The znode to write, a sibling of the lock's znode.</param>
 /// <param name="thinkTime">The approximate delay before a write is sent again.</param>
-/// <param name="ports">The ports of the program.</param>
+/// <param name="ports">The program's access to the simulated clock and random numbers.</param>
 /// <param name="ask">Sends a request with the given ticket in the current session.</param>
 internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts ports, Action<ulong, OpCode, byte[]> ask)
 {
@@ -16,7 +18,8 @@ internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts
     private readonly List<(Instant At, byte[] Transaction)> _scheduled = [];
     private Guard? _guard;
     private byte[] _data = [];
-    private ulong _lastTicket = 1UL << 63;   // avoids collisions with the contender's tickets
+    // Request ids (tickets) start at 2^63, so that they cannot collide with those of the contender, which shares the session.
+    private ulong _lastTicket = 1UL << 63;
     private bool _isFinishing;
 
     /// <summary>When the next write is due.</summary>
@@ -24,7 +27,9 @@ internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts
 
     private Instant Now => ports.Now.Instant;
 
-    /// <summary>Prepares writes for a newly acquired lock. It creates the znode, which may already exist.</summary>
+    /// <summary>
+    /// Remembers the guard and the data for writes under a newly acquired lock, and creates the target znode in case it does not exist yet.
+    /// </summary>
     public void Acquired(Guard guard, GuardedWrite write)
     {
         (_guard, _data) = (guard, write.Data);
@@ -58,7 +63,10 @@ internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts
         }
     }
 
-    /// <summary>Handles the completion of a request. Returns false if the request was not sent from here.</summary>
+    /// <summary>
+    /// Handles a completed request, and schedules a retry if it got no answer or its session expired. Returns false if it was not one of
+    /// this writer's transactions.
+    /// </summary>
     public bool TryComplete(ClientNotification notification)
     {
         if (!_outstanding.Remove(notification.Ticket, out var transaction))
@@ -68,7 +76,7 @@ internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts
         return true;
     }
 
-    /// <summary>Discards scheduled writes at the end of the storm.</summary>
+    /// <summary>Discards the scheduled writes and stops retrying. Called when fault injection ends.</summary>
     public void Finish()
     {
         _isFinishing = true;

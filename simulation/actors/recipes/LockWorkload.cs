@@ -10,7 +10,7 @@ internal sealed record LockWorkload
     /// <summary>The path of the lock.</summary>
     public required string Queue { get; init; }
 
-    /// <summary>The lock modes. Each time that the client joins, it draws one of them.</summary>
+    /// <summary>The lock modes that the client may request. It picks one at random for each acquisition.</summary>
     public required IReadOnlyList<(LockMode Mode, LockSharing Sharing)> Modes { get; init; }
 
     /// <summary>The sibling of the queue znode that lock holders update with guarded writes.</summary>
@@ -21,19 +21,31 @@ internal sealed record LockWorkload
 
     public bool HasResource => Acts > 0;
 
-    /// <summary>How often a holder acts on the resource immediately after it checked that it may.</summary>
+    /// <summary>
+    /// How often, per thousand steps, a lock holder accesses the protected resource immediately after checking its lease.
+    /// </summary>
     public int Acts { get; init; }
 
-    /// <summary>How often a holder checks that it may act, and then acts only in its next step.</summary>
+    /// <summary>
+    /// How often, per thousand steps, a lock holder checks its lease but accesses the protected resource only in its next step, when the
+    /// lease may have expired.
+    /// </summary>
     public int ActsNextStep { get; init; }
 
-    /// <summary>How often a holder sends an action that arrives much later.</summary>
+    /// <summary>
+    /// How often, per thousand steps, a lock holder sends the protected resource a request that is delayed by up to two session timeouts.
+    /// </summary>
     public int Sends { get; init; }
 
-    /// <summary>How often a holder sends a guarded write, if the client does so at all.</summary>
+    /// <summary>
+    /// How often, per thousand steps, a lock holder sends a write guarded by its lock. Applies only if the client's plan enables guarded
+    /// writes.
+    /// </summary>
     public int GuardedWrites { get; init; } = 100;
 
-    /// <summary>How often a holder sends a guarded write long after the decision.</summary>
+    /// <summary>
+    /// How often, per thousand steps, a lock holder prepares a guarded write but sends it up to two session timeouts later.
+    /// </summary>
     public int PostponedWrites { get; init; } = 60;
 
     /// <summary>How often a holder releases the lock.</summary>
@@ -45,7 +57,7 @@ internal sealed record LockWorkload
     /// <summary>How often a waiting client writes to its own znode.</summary>
     public int Writes { get; init; } = 20;
 
-    /// <summary>How often a client joins with a timeout, per thousand joins.</summary>
+    /// <summary>How many of a thousand attempts to acquire the lock have a timeout. The others wait indefinitely.</summary>
     public int TimesOut { get; init; }
 
     /// <summary>How often the client drops its connection.</summary>
@@ -60,7 +72,10 @@ internal sealed record LockWorkload
     /// <summary>The maximum number of steps for which a client holds the lock.</summary>
     public int StepsPerTurn { get; init; } = int.MaxValue;
 
-    /// <summary>A batch job that acts in each step while it leads, and causes no faults of its own.</summary>
+    /// <summary>
+    /// A batch job that runs for leader, and accesses the protected resource in every step while it leads. It never releases leadership,
+    /// cancels or disconnects at random.
+    /// </summary>
     public static LockWorkload Job { get; } = new()
     {
         Name = "job",
@@ -75,11 +90,16 @@ internal sealed record LockWorkload
         Breaks = 0,
     };
 
-    /// <summary>A machine that uses a printer for a few steps, and then joins the queue again.</summary>
+    /// <summary>
+    /// A workload in which clients take turns at a shared printer: each holds the lock for five steps, releases it, and queues again.
+    /// </summary>
     public static LockWorkload Turns { get; } =
         Job with { Name = "turns", Queue = "/printer", Modes = [(LockMode.Lock(), LockSharing.Exclusive)], StepsPerTurn = 5 };
 
-    /// <summary>A client that uses all kinds of locks, in both layouts, on the path of the semaphore.</summary>
+    /// <summary>
+    /// A workload that mixes all lock recipes, with both Curator's and kazoo's znode names, on the same path that the semaphore workload
+    /// uses.
+    /// </summary>
     public static LockWorkload Mixer { get; } = new()
     {
         Name = "mixer",

@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A batch job with a common mistake (stale-master.md#what-a-naive-client-does). It leads once it owns an ephemeral znode, and stops only
-/// when a member tells it that its session has expired.
+/// A batch job whose leader election has a common mistake (stale-master.md#what-a-naive-client-does). It leads once it owns an ephemeral
+/// znode, and stops only when a server tells it that it has lost the znode or its session. It therefore keeps acting as leader while it is
+/// partitioned.
 /// </summary>
 internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSettings settings, LockHistory history)
     : PeriodicClient(plan, ports, settings)

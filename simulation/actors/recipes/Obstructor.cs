@@ -3,8 +3,9 @@ using static Quorate.Simulation.Actors.RequestGenerator;
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that interferes with lock queues. It deletes empty queues, and adds children that belong to no contender. It also creates
-/// queues and their parent as ephemeral znodes, so that contenders cannot create children. All its znodes vanish with its session.
+/// A client that interferes with the znodes of lock recipes. It deletes empty lock directories, and adds children that belong to no
+/// contender. It also recreates lock directories and their parent as ephemeral znodes, under which contenders cannot create children. All
+/// its znodes are deleted when its session ends.
 /// </summary>
 internal sealed class Obstructor(ClientPlan plan, IActorPorts ports, ClientSettings settings) : PeriodicClient(plan, ports, settings)
 {

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client that registers a service instance with the real recipe, and registers again in each new session.</summary>
+/// <summary>
+/// A client that registers a service instance using the production <c>Registration</c> recipe, and registers again in each new session.
+/// </summary>
 internal sealed class Registrant : ClientActor
 {
     public const string Name = "registrant";

@@ -1,30 +1,38 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>The kinds of witness on a client's machine. They differ in how well they can observe the client's process.</summary>
+/// <summary>
+/// The kinds of witness, the process that closes a client's session once it can prove that the client has exited. They differ in how well
+/// they can observe the client's process.
+/// </summary>
 internal enum WitnessKind
 {
     /// <summary>There is no witness.</summary>
     None,
-    /// <summary>It sees the client's process.</summary>
+    /// <summary>The witness can observe both the pid and the start time of the client's process.</summary>
     Plain,
-    /// <summary>It sees the process, but is often killed while it closes a session.</summary>
+    /// <summary>Like <c>Plain</c>, but the witness is often killed and restarted while it is closing a session.</summary>
     Restarting,
-    /// <summary>It cannot read start times, as with a hidden /proc.</summary>
+    /// <summary>
+    /// The witness can tell whether a pid exists but cannot read the process's start time, as when /proc hides other users' processes.
+    /// </summary>
     Hidden,
-    /// <summary>It is in another PID namespace, where it never finds the pid.</summary>
+    /// <summary>The witness runs in another PID namespace, so it never finds the client's pid, even while the client is alive.</summary>
     Contained,
-    /// <summary>It runs on another machine with copied session files, so its boot id differs and it never finds the pid.</summary>
+    /// <summary>
+    /// The witness runs on another machine with a copy of the session files, so its boot id differs and it never finds the client's pid.
+    /// </summary>
     Remote,
 }
 
 /// <summary>
-/// A witness that runs the production proof-of-death logic and client. It shares network, clock and power with its client.
+/// A simulated witness: a process that closes a client's session once the production <c>ProofOfDeath</c> logic shows that the client has
+/// exited. It runs on the client's machine, so network, clock and power faults hit both.
 /// </summary>
-/// <remarks>Every second client process reuses the previous pid. Session files survive a power loss.</remarks>
+/// <remarks>To test pid reuse, every other client process gets the pid of its predecessor. Session files survive a power loss.</remarks>
 /// <param name="plan">The plan of the client.</param>
 /// <param name="ports">The ports of the witness.</param>
 /// <param name="owner">The computer of the client.</param>
-/// <param name="settings">The settings of the real client.</param>
+/// <param name="settings">The settings of the client sessions that the witness uses.</param>
 internal sealed class WitnessActor(ClientPlan plan, IActorPorts ports, ActorComputer owner, ClientSettings settings) : ClientActor(ports)
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(50);
@@ -36,7 +44,9 @@ internal sealed class WitnessActor(ClientPlan plan, IActorPorts ports, ActorComp
 
     public override bool IsFinished => true;
 
-    /// <summary>Returns the identity of the newest process of a client that has a witness.</summary>
+    /// <summary>
+    /// Returns the simulated boot id, pid and start time of the latest client process on the given machine, which must have a witness.
+    /// </summary>
     public static ProcessIdentity IdentityOf(ActorComputer client) =>
         new(new($"boot {client.Witness!.ProcessNumber}", "root", ""), 1 + (int)client.ProcessNumber / 2, client.ProcessNumber);
 

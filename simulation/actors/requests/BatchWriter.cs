@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that sends three writes in quick succession, and waits for all replies. If the last write is lost in transit, no later write
-/// exposes the gap.
+/// A client that sends three writes in quick succession, and then waits for all replies. This tests recovery from losing the last write of
+/// a batch in transit, when there is no later write to reveal the gap.
 /// </summary>
 internal sealed class BatchWriter(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {

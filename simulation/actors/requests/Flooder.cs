@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client that keeps as many writes outstanding during the storm as a server accepts from a connection.</summary>
+/// <summary>
+/// A client that floods its server with writes during the fault injection phase, keeping as many outstanding as the per-connection limit
+/// allows.
+/// </summary>
 internal sealed class Flooder(ClientPlan plan, IActorPorts ports, World world) : ProtocolClient(plan, ports)
 {
     public const string Name = "flooder";

@@ -1,10 +1,10 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// The simplest client. Only this client writes to its znode, always with rising numbers, and reads them back. A read must return at least
-/// the last acknowledged number, and at most the last number sent.
+/// A minimal client that writes increasing numbers to a znode of its own, and reads them back. A read must return at least the last
+/// acknowledged number, and at most the last number sent.
 /// </summary>
-/// <remarks>It implements the protocol itself, so that it does not share an error with the client that the workloads use.</remarks>
+/// <remarks>It implements the wire protocol itself, so that a bug in the production client cannot affect its checks.</remarks>
 internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checkers) : IActor
 {
     private const int PipelineMax = 4, PingXid = -2;
@@ -75,7 +75,7 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
         NextDeadline = _next = Now + _session.ReplyTimeout(isCalm: _finishing);
     }
 
-    /// <summary>Gives up the outstanding request, whose outcome is unknown, and connects to another member after a while.</summary>
+    /// <summary>Forgets the outstanding requests, whose outcomes are unknown, and schedules a reconnect after a random delay.</summary>
     private void Pause()
     {
         _attached = false;

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>Requests that only some workloads send: all schemes of ACLs, quotas, and arguments at and beyond their bounds.</summary>
+/// <summary>
+/// Generates the requests that only some workloads send: ACLs with every auth scheme, quota changes, and arguments at and beyond their
+/// limits.
+/// </summary>
 internal sealed partial class RequestGenerator
 {
     /// <summary>The cluster name for the "ensemble" auth scheme, and the super user's SASL identity.</summary>
@@ -19,7 +22,7 @@ internal sealed partial class RequestGenerator
         ("ip", "::ffff:10.1.0.2/127"), ("ip", "0:0:0:0:0:FFFF:a01:5"), ("ip", "2001:db8::1/64"), ("ip", "fe80::"),
     ];
 
-    /// <summary>Ids that are valid only with some settings or identities.</summary>
+    /// <summary>ACL ids whose validity depends on the server's settings, or on whether the client has authenticated.</summary>
     private static readonly (string Scheme, string? Id)[] OptionalIds =
     [
         ("auth", ""), ("auth", null), ("sasl", "bob"), ("sasl", "bob"), ("sasl", "zk/host@EXAMPLE.COM"),
@@ -36,7 +39,7 @@ internal sealed partial class RequestGenerator
 
     public static T Any<T>(SeededRandom random, params ReadOnlySpan<T> values) => values[(int)random.Below((ulong)values.Length)];
 
-    /// <summary>Draws a setWatches with watches that the client never had.</summary>
+    /// <summary>Generates a setWatches request for random paths, regardless of which watches the client has actually set.</summary>
     public Request.SetWatches SetWatches(SeededRandom random, Zxid seen) => new(
         Any(random, OpCode.SetWatches, OpCode.SetWatches2), new(seen.Value - (long)random.Below(8)),
         Several(random, Path), Several(random, Path), Several(random, Path), [Path(random)], [Path(random)]);
@@ -85,7 +88,7 @@ internal sealed partial class RequestGenerator
 
     private string LargeZnode(SeededRandom random) => $"/large-{Name(random)}";
 
-    /// <summary>Draws data of 17,000 to 30,000 bytes that no other step writes.</summary>
+    /// <summary>Generates 17,000 to 30,000 bytes of data, made unique by the client and step numbers at its start.</summary>
     private byte[] LargeData(SeededRandom random) =>
         Encoding.UTF8.GetBytes($"{_client}.{_step}".PadRight(17_000 + (int)random.Below(13_000)));
 
@@ -99,7 +102,10 @@ internal sealed partial class RequestGenerator
         return new(scheme, Encoding.UTF8.GetBytes(text));
     }
 
-    /// <summary>Draws an ACL. Most entries of a long ACL name other users, so that it still denies some access.</summary>
+    /// <summary>
+    /// Generates a random ACL. Most entries of a long ACL name users that no client logs in as, because the ACL would otherwise almost
+    /// always grant access.
+    /// </summary>
     private static Acl AnyList(SeededRandom random)
     {
         var items = new AclItem[One(random, 40) ? 70 : Any(random, 1, 2, 3, 4, 11, 12, 13)];
@@ -151,10 +157,10 @@ internal sealed partial class RequestGenerator
         Any(random, OpCode.Create, OpCode.Create2, OpCode.CreateContainer, OpCode.CreateTtl, OpCode.CreateTtl), Child(random), Data(random),
         One(random, 6) ? null : Acl.Open, (int)random.Below(9) - 1, Any(random, -1, 0, 1, 200, (1L << 40) - 1, 1L << 40));
 
-    /// <summary>Draws a setData of any size, of the largest size that fits into a frame, or of a byte more.</summary>
+    /// <summary>Generates a setData request whose size is random, exactly at the frame size limit, or one byte over it.</summary>
     private Request.SetData LargeWrite(SeededRandom random)
     {
-        const int OtherBytes = 20;   // the header, two lengths and the version
+        const int OtherBytes = 20;   // The bytes of the request other than path and data: the header, two length prefixes and the version.
         var path = Child(random);
         var most = _frameBytes - OtherBytes - path.Length;
         var data = new byte[Any(random, (int)random.Below((ulong)most), most, most + 1)];

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>Draws random requests of all kinds. They use few paths, so that clients conflict.</summary>
+/// <summary>
+/// Generates random requests of all kinds. They use only a few paths, so that the requests of different clients conflict.
+/// </summary>
 /// <remarks>
 /// Requests depend only on the random numbers of the current step and on the names of sequential znodes that the client has learnt. A step
 /// that is removed from a scenario therefore changes the other steps very little.
@@ -54,7 +56,7 @@ internal sealed partial class RequestGenerator
             _kinds.AddRange(
             [
                 (5, random => new Request.DeleteContainer(AnyPath(random))),
-                // refused, and the connection is closed: a check is valid only in a multi
+                // A check is valid only inside a multi, so the server rejects this request and closes the connection.
                 (4, random => new Request.Check(AnyPath(random), Version(random))),
                 (5, random => new Request.Create(OpCode.Create, Island(random) + "//wrong/", null, Acl.Open)),
             ]);
@@ -94,7 +96,7 @@ internal sealed partial class RequestGenerator
                 : new Request.Create(OpCode.Create, $"{Island(random)}/s-", Data(random), Acl.Open, (int)ZnodeKind.EphemeralSequential);
         if (_workload.KeepsToOneIsland && _hasSynced)
         {
-            // Only a read that directly follows a sync is linearizable.
+            // Follow each sync with a read. Only such reads must be linearizable, so only they can be checked for linearizability.
             _hasSynced = false;
             return Read(One(random, 2) ? OpCode.GetData : OpCode.Exists, random);
         }
@@ -103,7 +105,9 @@ internal sealed partial class RequestGenerator
         return request;
     }
 
-    /// <summary>Learns the names of sequential znodes from a successful reply.</summary>
+    /// <summary>
+    /// Remembers the path from the reply to a successful sequential create, so that later requests can target that znode.
+    /// </summary>
     public void Learn(Request request, ReadOnlySpan<byte> answer)
     {
         if (request is not Request.Create { Flags: 2 or 3 or 6 })
@@ -155,7 +159,10 @@ internal sealed partial class RequestGenerator
         _sequentialPaths.Count > 0 && One(random, 5) ? _sequentialPaths[(int)random.Below((ulong)_sequentialPaths.Count)]
         : Path(random);
 
-    /// <summary>Returns a random path but never the root. Probes create their znodes there, so its ACL must not change.</summary>
+    /// <summary>
+    /// Returns a random path other than the root, for setACL. <c>Probe</c> clients create their znodes under the root, so its ACL must stay
+    /// open.
+    /// </summary>
     private string PathBelowRoot(SeededRandom random) => AnyPath(random) is var path && path == "/" ? IslandOf(_client) : path;
 
     private string Name(SeededRandom random) => random.Below((ulong)_workload.KnownNames) is var name && name < (ulong)Names.Length

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>Writes the record of a request. It is the counterpart of <see cref="RequestReader"/>.</summary>
+/// <summary>Serializes the body of a request in ZooKeeper's Jute format. It is the counterpart of <see cref="RequestReader"/>.</summary>
 internal static class RequestWriter
 {
     public static byte[] RecordOf(Request request)

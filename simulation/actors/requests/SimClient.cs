@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client program with a random workload on the real client. It sends requests, pauses, changes servers, and closes or abandons its
-/// session. It opens new sessions until all steps are done.
+/// A simulated program that runs a random workload on the production client. It sends requests, pauses, switches servers, and closes or
+/// abandons its session. It opens new sessions until it has run all steps of its workload.
 /// </summary>
 internal sealed class SimClient : ClientActor
 {
@@ -14,7 +14,7 @@ internal sealed class SimClient : ClientActor
     private Instant _nextStep;
     private Instant _wakesAt = Instant.Never;
 
-    /// <param name="ports">The ports of the program.</param>
+    /// <param name="ports">The program's access to the simulated network and clock.</param>
     /// <param name="workload">The workload.</param>
     /// <param name="number">The number of the client.</param>
     /// <param name="progress">The progress of the workload, which survives crashes.</param>
@@ -31,7 +31,7 @@ internal sealed class SimClient : ClientActor
             SessionTimeout = workload.SessionTimeout,
             FrameBytes = frameBytes,
             WatchesMax = scenario.Limits.WatchesPerConnection,
-            // Small, so that restoring the watches takes several frames.
+            // Keep setWatches frames small, so that restoring the watches after a reconnect takes several frames.
             SetWatchesBytes = workload.Extremes || scenario.Network.EventBreaks > 0 ? 64 : 1024,
         };
         _requests = new(workload, number, frameBytes);

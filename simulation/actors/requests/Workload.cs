@@ -17,10 +17,13 @@ internal sealed record Workload
 
     public int MaxOutstandingRequests { get; init; } = 4;
 
-    /// <summary>The number of subtrees: /i0, /i1, …, or /isle0, /isle1, … if each client keeps to one of them.</summary>
+    /// <summary>
+    /// The number of top-level subtrees that requests target. They are named /i0, /i1, …, or /isle0, /isle1, … if <c>KeepsToOneIsland</c>
+    /// is set.
+    /// </summary>
     public int Islands { get; init; } = 3;
 
-    /// <summary>The number of names for the children of a znode.</summary>
+    /// <summary>How many different child names random paths choose from. Fewer names cause more conflicts.</summary>
     public int KnownNames { get; init; } = 3;
 
     public bool OnlyReads { get; init; }
@@ -30,13 +33,17 @@ internal sealed record Workload
 
     public bool WatchesReads { get; init; }
 
-    /// <summary>Whether the client adds ephemeral znodes to one directory and watches its list, as clients of a registry do.</summary>
+    /// <summary>
+    /// Whether the client creates ephemeral znodes under one parent and watches its children, as the clients of a service registry do.
+    /// </summary>
     public bool Lists { get; init; }
 
     /// <summary>Whether the client creates one ephemeral znode after the other and keeps them all.</summary>
     public bool KeepsEphemerals { get; init; }
 
-    /// <summary>Whether each client uses only one subtree and never the root. The histories of the subtrees are then independent.</summary>
+    /// <summary>
+    /// Whether each client uses only one subtree and never the root, so that each subtree's history can be checked on its own.
+    /// </summary>
     public bool KeepsToOneIsland { get; init; }
 
     /// <summary>Whether reads can set watches, and the client also sends addWatch, checkWatches and removeWatches.</summary>
@@ -51,7 +58,9 @@ internal sealed record Workload
     /// <summary>Whether some znodes have restrictive ACLs, and some clients authenticate.</summary>
     public bool Acls { get; init; } = true;
 
-    /// <summary>Whether the client also sends deleteContainer, a check outside of a multi, and an invalid path.</summary>
+    /// <summary>
+    /// Whether the client also misuses the protocol, by sending deleteContainer, a check outside a multi, or an invalid path.
+    /// </summary>
     public bool Misuses { get; init; } = true;
 
     /// <summary>Whether ACLs and auth packets use all schemes, with valid and invalid ids.</summary>
@@ -66,10 +75,15 @@ internal sealed record Workload
     /// <summary>Whether the client creates and deletes many large znodes.</summary>
     public bool Bulk { get; init; }
 
-    /// <summary>Whether most requests read or write a few znodes whose replies are large enough to wait for memory.</summary>
+    /// <summary>
+    /// Whether most requests read or write a few large znodes. Their replies are big enough that the server may have to delay them until it
+    /// has buffer memory.
+    /// </summary>
     public bool LargeData { get; init; }
 
-    /// <summary>The time to read a hundred received bytes, until the storm ends.</summary>
+    /// <summary>
+    /// How long the client takes to read 100 received bytes, to simulate a slow reader. It reads at full speed once fault injection ends.
+    /// </summary>
     public TimeSpan ReadPace { get; init; }
 
     /// <summary>How often the client drops its connection and connects to the next server.</summary>
@@ -78,23 +92,26 @@ internal sealed record Workload
     /// <summary>How often the client closes its session and opens another.</summary>
     public int Closes { get; init; } = 3;
 
-    /// <summary>How often the client disconnects without closing its session, until it must have expired.</summary>
+    /// <summary>
+    /// How often, per thousand steps, the client abandons its session without closing it, and stays away for one to three session timeouts
+    /// to let it expire.
+    /// </summary>
     public int Vanishings { get; init; } = 1;
 
     /// <summary>How often the client cancels its newest request.</summary>
     public int Cancels { get; init; }
 
-    /// <summary>The workloads that the swarm draws from.</summary>
+    /// <summary>The names of the general-purpose workloads, which randomly generated scenarios choose from.</summary>
     public static IReadOnlyList<string> Names { get; } = ["mixed", "islands", "watchers", "churn", "pipeline"];
 
-    /// <summary>Workloads for a single purpose.</summary>
+    /// <summary>The names of the special-purpose workloads, each of which targets one feature.</summary>
     public static IReadOnlyList<string> Special { get; } =
     [
         "readers", "syncers", "sleepers", "listers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers", "impatient",
         "large", "largeslow",
     ];
 
-    /// <summary>The factor by which the clients that only wait for watch events are slower than others.</summary>
+    /// <summary>The think time multiplier for the "sleepers" workload, whose clients mostly just wait for watch events.</summary>
     private const int SleepFactor = 50;
 
     /// <summary>Returns the workload of a plan.</summary>
@@ -120,7 +137,8 @@ internal sealed record Workload
             "readers" => reader,
             "syncers" => reader with { Syncs = true, Watches = false },
             "sleepers" => reader with { WatchesReads = true, ThinkTime = SleepFactor * plan.ThinkTime },
-            // A pong flushes the connection's delayed watch events, so use a long session timeout to make pings rare.
+            // Use a long session timeout to make pings rare. A ping reply flushes the watch events that the server is delaying, so frequent
+            // pings would leave that delay untested.
             "listers" => workload with
             {
                 Lists = true,
@@ -137,8 +155,8 @@ internal sealed record Workload
             "bulk" => workload with { Bulk = true, ThinkTime = plan.ThinkTime + TimeSpan.FromMilliseconds(30) },
             "large" => workload with { LargeData = true, Islands = 1, Misuses = false, Burst = 6, MaxOutstandingRequests = 8 },
             "largeslow" => Of(plan with { Workload = "large" }) with { ReadPace = TimeSpan.FromMilliseconds(2) },
-            // The WingGong linearizability checker skips subtrees with ephemerals or misuses, and its search is exponential in the number
-            // of concurrent writes.
+            // Tailored to the Wing-Gong linearizability checker: no ephemerals or protocol misuse, because it skips subtrees that have
+            // them, and one request at a time, because its search is exponential in the number of concurrent writes.
             "registers" => Of(plan with { Workload = "islands" }) with
             {
                 Islands = 2,

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client that writes to its own znode again and again, and counts the confirmed writes.</summary>
+/// <summary>A client that repeatedly writes to its own znode, and counts the acknowledged writes.</summary>
 internal sealed class Writer(ClientPlan plan, IActorPorts ports, ClientSettings settings, WorkloadProgress progress)
     : PeriodicClient(plan, ports, settings)
 {

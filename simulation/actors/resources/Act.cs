@@ -1,6 +1,8 @@
 namespace Quorate.Simulation;
 
-/// <summary>Represents an accepted or rejected action on a resource.</summary>
+/// <summary>
+/// Represents a program's attempt to access an external resource that a lock protects, and whether the resource accepted it.
+/// </summary>
 /// <param name="Resource">The name of the resource.</param>
 /// <param name="Who">The name of the machine that performed the action.</param>
 /// <param name="Token">The fencing token of the action.</param>

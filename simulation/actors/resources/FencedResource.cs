@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Resources;
 
 /// <summary>
-/// A resource protected by a lock, such as a ledger or a file store. It refuses fencing tokens older than the newest it has accepted, and
-/// records each action with its true time.
+/// A simulated external resource protected by a lock, such as a ledger or a file store. It rejects an action whose fencing token is older
+/// than the newest that it has accepted, and records every action with the simulator's global time.
 /// </summary>
 /// <param name="name">The name of the resource.</param>
 /// <param name="now">Returns the true time.</param>
@@ -24,12 +24,12 @@ internal sealed class FencedResource(string name, Func<TrueTime> now, Action<Act
     /// <summary>Detects two programs that act as the holder simultaneously.</summary>
     internal StaleMaster StaleMaster { get; } = new();
 
-    /// <summary>The checker for older tokens accepted after newer ones.</summary>
+    /// <summary>Detects an action that was accepted although its fencing token is older than that of an earlier accepted action.</summary>
     internal TokenOrder TokenOrder { get; } = new();
 
     /// <summary>
-    /// Records an action that is sent now and arrives later. Exclusion is checked now, when the program decides. The resource checks the
-    /// token at arrival.
+    /// Reports an action that is sent now but will reach the resource later. Mutual exclusion is checked now, when the program decides to
+    /// act. The fencing token is checked on arrival, in <c>Act</c>.
     /// </summary>
     internal void Sent(string who, Zxid token, bool mayAct, string what) =>
         StaleMaster.Acted(new(Name, who, token, mayAct, Accepted: true, what, now()));

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Resources;
 
-/// <summary>A lock holder's guarded write to a sibling of the queue znode.</summary>
+/// <summary>
+/// The payload that a lock holder writes in a transaction guarded by its lock. It identifies the holder, so that the checkers can tell who
+/// made the write.
+/// </summary>
 /// <param name="Token">The fencing token of the lock.</param>
 /// <param name="Znode">The znode of the holder in the queue.</param>
 internal readonly record struct GuardedWrite(Zxid Token, string Znode)

@@ -20,10 +20,14 @@ internal enum LockSharing
 /// <param name="Places">The number of permits.</param>
 internal sealed record HeldLock(string Queue, string Owner, string Znode, Zxid Token, LockSharing Sharing, int Places)
 {
-    /// <summary>Returns whether the holder would act if it checked its clock at the given true time.</summary>
+    /// <summary>
+    /// Returns whether the holder, judging by its own clock, would consider its lease valid at the given global simulator time.
+    /// </summary>
     public required Func<TrueTime, bool> MayAct { get; init; }
 
-    /// <summary>Returns the true time at which the holder's clock will reach the fence, as far as is known. Diagrams use it.</summary>
+    /// <summary>
+    /// Returns the global simulator time at which the holder's lease will expire unless it is renewed. It is used to draw diagrams.
+    /// </summary>
     public Func<TrueTime> Fence { get; init; } = static () => TrueTime.Never;
 
     public override string ToString() => $"{Owner} with token {Token} of {Queue}";

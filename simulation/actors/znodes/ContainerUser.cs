@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that leaves nested containers empty, and then writes to them or creates them anew. These writes race with the leader's
-/// deletions.
+/// A client that empties nested container znodes, and then writes to them or recreates them. These writes race with the leader's cleanup of
+/// empty containers.
 /// </summary>
 internal sealed class ContainerUser(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that fills a directory of its own with znodes, deletes seven eighths of them, and begins again. It repeats a request until it
-/// has a reply, so the tree reaches its size despite faults. The znodes of a client with an even number are ephemeral.
+/// A client that repeatedly fills its own parent znode with children and deletes seven eighths of them. It retries each request until it
+/// gets a reply, so that the tree reaches the intended size despite faults. Even-numbered clients create ephemeral znodes.
 /// </summary>
 internal sealed class Filler(ClientPlan plan, IActorPorts ports, WorkloadProgress progress, int frameBytes) : ProtocolClient(plan, ports)
 {
@@ -11,7 +11,8 @@ internal sealed class Filler(ClientPlan plan, IActorPorts ports, WorkloadProgres
     private const int PipelineMax = 4, ReadEvery = 4, KeepEvery = 8;
 
     /// <summary>
-    /// The target number of requests per fill, reached by batching writes in multis, and an operation's size without its data.
+    /// <c>WritesPerFill</c> is roughly how many requests it should take to create all znodes; writes are batched into multis to achieve
+    /// that. <c>OperationBytes</c> is the estimated size of one operation in a multi, excluding its data.
     /// </summary>
     private const int WritesPerFill = 200, OperationBytes = 64;
 
@@ -20,7 +21,7 @@ internal sealed class Filler(ClientPlan plan, IActorPorts ports, WorkloadProgres
 
     private int Batches => Plan.NameCount / _batchSize;
 
-    /// <summary>Returns the number of requests that fill the directory once, and delete most of it.</summary>
+    /// <summary>Returns how many requests one cycle takes: creating all of the client's znodes, and then deleting most of them.</summary>
     public static int RequestsPerCycle(ClientPlan plan, int frameBytes) =>
         2 + 2 * (plan.NameCount / BatchSizeOf(plan, frameBytes)) * ReadEvery / (ReadEvery - 1);
 

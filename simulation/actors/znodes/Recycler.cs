@@ -1,14 +1,17 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that deletes, recreates and reads znodes. A new znode reuses an old znode's slot in the tree, with the same lengths and version
-/// numbers, so only the zxid tells a server that a cached reply is stale.
+/// A client that deletes, recreates and reads znodes, to test the invalidation of the server's reply cache. A new znode reuses the old
+/// one's slot in the tree, with the same lengths and version numbers, so only the zxid shows that a cached reply is stale.
 /// </summary>
 internal sealed class Recycler(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
     public const string Name = "recycler";
 
-    /// <summary>The shortest data that a server can cache. A child list with one name is encoded in the same number of bytes.</summary>
+    /// <summary>
+    /// The smallest data size for which a server can cache a reply. Each parent's child list is encoded in the same number of bytes, so the
+    /// cache cannot tell data and child list apart by length.
+    /// </summary>
     private const int DataBytes = 16;
 
     private static readonly string[] Parents = ["/recycled-a", "/recycled-b"];
@@ -32,7 +35,8 @@ internal sealed class Recycler(ClientPlan plan, IActorPorts ports) : ProtocolCli
         foreach (var child in Children)
             SendRequest(new Request.Delete($"{parent}/{child}"));
         SendRequest(new Request.Delete(parent));
-        // A multi gives the data and the list the same zxid.
+        // Create parent and child in one multi, so that the parent's data and child list have the same zxid, which the reply cache then
+        // cannot use to tell them apart.
         SendRequest(new Request.Multi([Creation(parent), Creation($"{parent}/{OneOf(Children)}")]));
     }
 

@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// A client that announces workers as Curator's PersistentTtlNode does: each is a container with data and a TTL child. It lets the children
-/// expire, and writes to some containers around that time. The container above each worker has data too, and must stay.
+/// A client that registers workers as Curator's PersistentTtlNode does: each worker is a container znode with data and a TTL child. The
+/// client lets the children expire, and writes to some containers around that time. Each worker's parent is also a container with data, and
+/// must not be deleted along with the worker.
 /// </summary>
 internal sealed class TtlNodeOwner(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {

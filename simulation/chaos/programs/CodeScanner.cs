@@ -3,13 +3,14 @@ using System.Diagnostics.CodeAnalysis;
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
-/// Scans the code of a world, its programs and the methods that they call for calls that return real time or randomness
-/// (<see cref="RealWorldCalls"/>). Such calls cannot be detected at run time.
+/// Finds nondeterministic calls, which read real time or randomness (<see cref="RealWorldCalls"/>), because the simulator cannot detect
+/// them at run time. It scans the IL of a chaos test, of its programs, and of every method that they call.
 /// </summary>
 /// <remarks>
-/// Scanned code may or may not run. So the scanner reads only the user's own code (<see cref="UserCode"/>), and no static constructors,
-/// since they run only once and not in each world. It skips what it cannot resolve. Hash codes (<see cref="HashCodes"/>) are permitted in
-/// GetHashCode and in methods that it calls, since hash tables need them.
+/// A call that is found may never actually run. To limit false reports, the scanner reads only the user's own code
+/// (<see cref="UserCode"/>). It skips static constructors, which run once per process rather than once per seed, and anything that it
+/// cannot resolve. Hash codes (<see cref="HashCodes"/>) are permitted in GetHashCode and in the methods that it calls, since hash tables
+/// need them.
 /// </remarks>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "What was trimmed away is not read; nothing depends on it.")]
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "As above.")]
@@ -23,14 +24,14 @@ internal sealed class CodeScanner(UserCode own)
     private readonly HashSet<(MethodBase Method, bool IsOfHash)> _methods = [];
     private readonly HashSet<object> _targets = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Returns a description of the first call that leaves the simulation, or null.</summary>
-    /// <param name="test">Describes the world.</param>
+    /// <summary>Returns a description of the first nondeterministic call in the given code, or null if there is none.</summary>
+    /// <param name="test">The test body, which sets up the world.</param>
     /// <param name="programs">The programs on the computers.</param>
     /// <param name="trusted">Types whose code is not scanned.</param>
     public static string? Scan(Delegate test, IEnumerable<Delegate> programs, IReadOnlyCollection<Type> trusted)
     {
         if (!RuntimeFeature.IsDynamicCodeSupported)
-            return null;   // the instructions are no longer available
+            return null;   // A Native AOT build has no IL to scan.
         var reading = new CodeScanner(new(test.Method.Module.Assembly, trusted));
         reading.Add(test);
         foreach (var program in programs)
@@ -41,7 +42,7 @@ internal sealed class CodeScanner(UserCode own)
         return null;
     }
 
-    /// <summary>Adds a delegate and the delegates in its closure.</summary>
+    /// <summary>Queues the given delegate's method for scanning, along with any delegates that its closure has captured.</summary>
     private void Add(Delegate code)
     {
         Add(code.Method);
@@ -61,7 +62,9 @@ internal sealed class CodeScanner(UserCode own)
     }
 
     /// <param name="method">The method to scan.</param>
-    /// <param name="isOfHash">Whether GetHashCode calls the method.</param>
+    /// <param name="isOfHash">
+    /// Whether the method was reached from a GetHashCode implementation, in which case it may use hash codes.
+    /// </param>
     private void Add(MethodBase method, bool isOfHash = false)
     {
         if (method.DeclaringType is not { } type || !own.Has(type) || Definition(method) is not { } definition)
@@ -76,7 +79,10 @@ internal sealed class CodeScanner(UserCode own)
             AddVirtuals(made, isOfHash);
     }
 
-    /// <summary>Adds the virtual methods of a created object, since other code can call them without naming them.</summary>
+    /// <summary>
+    /// Queues all virtual methods of a type that the scanned code instantiates. They can be called through a base class or an interface, so
+    /// no call instruction needs to name them.
+    /// </summary>
     private void AddVirtuals(Type type, bool isOfHash)
     {
         foreach (var method in type.GetMethods(Declared))
@@ -102,7 +108,9 @@ internal sealed class CodeScanner(UserCode own)
         return null;
     }
 
-    /// <summary>Resolves a token, or returns null if that is not possible.</summary>
+    /// <summary>
+    /// Resolves a metadata token in the IL of <paramref name="caller"/> to its type, method or field. Returns null if that fails.
+    /// </summary>
     private static MemberInfo? Named(MethodBase caller, int token)
     {
         try
@@ -125,7 +133,7 @@ internal sealed class CodeScanner(UserCode own)
         }
         catch (Exception problem) when (problem is ArgumentException or InvalidOperationException)
         {
-            return null;   // created at run time
+            return null;   // The method was generated at run time, so it has no metadata to scan.
         }
     }
 }

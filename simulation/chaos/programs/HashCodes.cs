@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
-/// The .NET methods that return hash codes. The hash codes of strings, objects and <see cref="HashCode"/> differ between processes. Two
-/// runs in the same process then agree, but the seed does not repeat the run in another process.
+/// Recognizes calls whose hash codes differ between processes: those of strings, objects and <see cref="HashCode"/>. A test that depends on
+/// them passes the determinism check, whose two runs share a process, but its seed does not reproduce in another process.
 /// </summary>
 internal static class HashCodes
 {
@@ -13,9 +13,14 @@ internal static class HashCodes
         typeof(Enum),
     ];
 
-    /// <summary>Describes the call and its replacement, or null if the call returns the same value in each process.</summary>
+    /// <summary>
+    /// If the given call returns a hash code that differs between processes, returns a message that names the call and suggests a
+    /// replacement. Otherwise, returns null.
+    /// </summary>
     /// <param name="called">The called method.</param>
-    /// <param name="receiver">The type of the value on which the method is called, if the call names it.</param>
+    /// <param name="receiver">
+    /// The receiver's type from the call's <c>constrained.</c> IL prefix, or null if there is no such prefix.
+    /// </param>
     public static string? DescribeCall(MethodBase called, Type? receiver) =>
         called.DeclaringType is { } type && Differs(called, type) && !IsStable(receiver ?? type)
             ? $"{Written(called, receiver ?? type)}, which differs between processes. Compute the number from the value itself, "
@@ -30,14 +35,18 @@ internal static class HashCodes
             ? called.Name is nameof(HashCode.Combine) or nameof(HashCode.ToHashCode)
             : IsGetHashCode(called) && $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
 
-    /// <summary>Also matches explicit interface implementations, whose names are prefixed with the interface.</summary>
+    /// <summary>
+    /// Returns whether the method is named GetHashCode, including explicit interface implementations, whose names are prefixed with the
+    /// interface name.
+    /// </summary>
     private static bool IsGetHashCode(MethodBase method) =>
         method.Name == nameof(GetHashCode) || method.Name.EndsWith("." + nameof(GetHashCode), StringComparison.Ordinal);
 
     private static bool IsStable(Type type) => type.IsPrimitive || type.IsEnum || Stable.Contains(type);
 
     /// <summary>
-    /// Formats the call for a report. Omits the type for object, because string.GetHashCode is compiled as a call on object.
+    /// Formats the call as Type.Method for an error message. The type is omitted if it is <c>object</c>, which would mislead: even
+    /// string.GetHashCode() compiles to a call to object.GetHashCode.
     /// </summary>
     private static string Written(MethodBase called, Type type) =>
         type == typeof(object) ? called.Name : $"{type.Name.Split('`')[0]}.{called.Name}";

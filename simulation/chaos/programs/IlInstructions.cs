@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Programs;
 
-/// <summary>Reads the tokens in the instructions of a method (ECMA-335, partition III).</summary>
+/// <summary>Extracts the metadata tokens from a method's IL (ECMA-335, partition III).</summary>
 internal static class IlInstructions
 {
-    /// <summary>The prefix with the type of the value on which a virtual method is called.</summary>
+    /// <summary>The opcode of the <c>constrained.</c> prefix, whose operand is the receiver type of the call that follows it.</summary>
     public const int Constrained = Wide | 0x16;
 
     private const int Wide = 0xFE00;
@@ -33,8 +33,8 @@ internal static class IlInstructions
     }
 
     /// <summary>
-    /// Returns whether an instruction has such a token: jmp, call, the object model from callvirt to ldtoken, ldftn and ldvirtftn, initobj,
-    /// constrained, sizeof.
+    /// Returns whether the opcode's operand is a metadata token for a type, method or field. These opcodes are jmp, call, most object model
+    /// instructions from callvirt to ldtoken, ldftn, ldvirtftn, initobj, constrained and sizeof.
     /// </summary>
     private static bool HasToken(int instruction) => instruction is 0x27 or 0x28
         or 0x6F or 0x70 or 0x71 or 0x73 or 0x74 or 0x75 or 0x79 or (>= 0x7B and <= 0x81)

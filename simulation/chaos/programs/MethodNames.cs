@@ -6,7 +6,9 @@ namespace Quorate.Simulation.Programs;
 /// <summary>Finds the names of the user's methods for continuations and stack traces.</summary>
 internal static class MethodNames
 {
-    /// <summary>Returns the first asynchronous method on a stack that belongs neither to .NET nor to Quorate.</summary>
+    /// <summary>
+    /// Returns the name of the innermost method in the stack trace that belongs neither to .NET nor to Quorate, or null if there is none.
+    /// </summary>
     public static string? Of(StackTrace stack)
     {
         foreach (var frame in stack.GetFrames())
@@ -39,7 +41,7 @@ internal static class MethodNames
         var (open, close) = (type.Name.IndexOf('<', StringComparison.Ordinal), type.Name.LastIndexOf('>'));
         if (open != 0 || close < 0)
             return null;
-        // The type of a lambda is named <<Method>b__0>d, and that of a local function <<Method>g__Name|0_0>d.
+        // The state machine type of an async lambda is named <<Method>b__0>d, and that of an async local function <<Method>g__Name|0_0>d.
         var inner = type.Name[1..close].Split('|')[0];
         while (owner.DeclaringType is { } outer && owner.Name.StartsWith('<'))
             owner = outer;
@@ -54,7 +56,10 @@ internal static class MethodNames
         return name.StartsWith('<') && name.IndexOf('>', StringComparison.Ordinal) is var end and > 0 ? $"{name[1..end]} (a lambda)" : name;
     }
 
-    /// <summary>.NET stores a state machine in a generic box, whose type argument identifies it.</summary>
+    /// <summary>
+    /// Returns the name of the user's async method whose state machine is one of the given type's generic arguments, or null. .NET wraps a
+    /// suspended state machine in such a generic type, AsyncStateMachineBox.
+    /// </summary>
     private static string? OfMachineAmong(Type type) =>
         type.GetGenericArguments().Select(OfMachine).FirstOrDefault(static name => name is not null);
 

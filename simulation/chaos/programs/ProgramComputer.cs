@@ -4,17 +4,19 @@ using Quorate.Simulation.Timelines;
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
-/// A computer that runs user code with the real client. While it is paused no code runs, and timers are late. After a crash the code is
-/// discarded, its connections end, and its programs start again.
+/// A simulated machine that runs user code with the production client. While it is paused, no code runs and timers fire late. A crash
+/// discards the programs' state and breaks their connections, and the programs then restart from the beginning.
 /// </summary>
 internal class ProgramComputer(
     World world, string name, int node, int number, DriftingClock clock, WorldThread thread, IReadOnlyList<Func<Task>> programs)
     : ClientComputer(world, name, node, clock)
 {
-    /// <summary>The tags for program steps and resource actions in the run's digest.</summary>
+    /// <summary>The record types under which program steps and actions on resources are hashed into the run's determinism digest.</summary>
     private const int TurnMark = 200, ActMark = 201;
 
-    /// <summary>Event kinds in addition to the base class's event.</summary>
+    /// <summary>
+    /// The kinds of simulator event that this class handles: the process exits, or restarts. All other events go to the base class.
+    /// </summary>
     private const int Exits = 1, Restarts = 2;
 
     private const int FramesMax = 6;
@@ -25,14 +27,15 @@ internal class ProgramComputer(
     private readonly List<ClientTap> _taps = [];
 
     /// <summary>
-    /// Processes that have crashed or exited. They stay referenced until the run ends, so that a task they would still have awaited is not
-    /// collected and reported as unobserved.
+    /// Processes that have crashed or exited. They stay referenced until the run ends. Otherwise a failed task that a process had not yet
+    /// awaited could be garbage collected, and wrongly reported as an unobserved exception.
     /// </summary>
     private readonly List<ProgramRun> _pastRuns = [];
 
     /// <summary>
-    /// Whether the program wakes up from a pause before the client's threads do, and so takes a step before its tokens are cancelled. A
-    /// real process usually does. The choice holds for all pauses, so that it survives the shrinking of a scenario.
+    /// Whether, after a pause, user code resumes before the client library does, and so runs before the cancellation tokens of its expired
+    /// leases fire. That is the usual order in a real process. It is chosen once per machine rather than per pause, so that shrinking a
+    /// scenario does not change it.
     /// </summary>
     private readonly bool _wakesBeforeClient = new RandomStream(world.Seed, "waking " + name).Below(4) != 0;
 
@@ -42,7 +45,10 @@ internal class ProgramComputer(
 
     public WorldThread WorldThread { get; } = thread;
 
-    /// <summary>Creates the process of an application, for which .NET itself is simulated; null for plain programs.</summary>
+    /// <summary>
+    /// The factory for this machine's process if it runs a whole application (<c>RunApplication</c>), which needs a simulated .NET runtime
+    /// environment. Null if it runs plain programs (<c>Run</c>).
+    /// </summary>
     public Func<ProgramComputer, ProgramRun>? NewApplication { get; init; }
 
     public bool RunsApplication => NewApplication is not null;
@@ -57,16 +63,18 @@ internal class ProgramComputer(
 
     public ProgramTime Time => field ??= new(this);
 
-    /// <summary>The programs since the last start, or null while the computer is off.</summary>
+    /// <summary>The current simulated process, or null while the machine is off.</summary>
     public ProgramRun? Running { get; private set; }
 
-    /// <summary>Whether the application has yet to start its host. Between two processes, the last process counts.</summary>
+    /// <summary>
+    /// Whether the application has yet to start its .NET host. If no process is running, this refers to the most recent one.
+    /// </summary>
     public bool IsStarting => (Running ?? _pastRuns.LastOrDefault()) is { IsStarting: true };
 
     /// <summary>The locks and leaderships that the programs have acquired, across restarts.</summary>
     public List<ProgramLease> Leases { get; } = [];
 
-    /// <summary>The current time of both clocks.</summary>
+    /// <summary>The current reading of this machine's monotonic and wall clocks.</summary>
     public ClockReading Now => Clock.Read(World.Now);
 
     public override MemberComputer? Server => _links.Count > 0 ? _links.Values.Last().Member : null;
@@ -90,7 +98,10 @@ internal class ProgramComputer(
             ScheduleNow();
     }
 
-    /// <summary>Adds an action of a program to the digest. Two runs of a seed must have the same actions.</summary>
+    /// <summary>
+    /// Hashes a program's action into the run's digest, so that the determinism check fails if two runs of a seed perform different
+    /// actions.
+    /// </summary>
     public void Mark(long what, ReadOnlySpan<byte> bytes) => World.Digest.Add(Node, ActMark, (ulong)what, World.Now.Ticks, bytes);
 
     /// <summary>Records a line for the failure report's timeline and diagram.</summary>
@@ -122,7 +133,7 @@ internal class ProgramComputer(
                 World.Events.Add(World.Now + RestartPause, this, Restarts);
                 break;
             case Exits:
-                break;   // a crash came first
+                break;   // The machine crashed before this exit event fired, so the process is already gone.
             case Restarts:
                 Start();
                 break;
@@ -139,7 +150,10 @@ internal class ProgramComputer(
         return link;
     }
 
-    /// <summary>Returns the history recorder for a connection. Each session has its own, so that it counts as a separate client.</summary>
+    /// <summary>
+    /// Returns the history recorder for the session that the given ConnectRequest frame names, or a new recorder for a new session. The
+    /// checkers thus see each session as a separate client.
+    /// </summary>
     public ClientTap TapOf(ReadOnlySpan<byte> frame)
     {
         var asks = ConnectRequest.TryRead(frame, out var request) ? request.Session : default;
@@ -152,7 +166,10 @@ internal class ProgramComputer(
 
     public void Forget(ProgramLink link) => _links.Remove(link.Number);
 
-    /// <summary>Returns an escape if a program waits for something outside the simulation, or null.</summary>
+    /// <summary>
+    /// Returns an escape report if a program is awaiting something that the simulator does not control, such as a real timer. Otherwise,
+    /// returns null.
+    /// </summary>
     public Escape? FindEscape() => RunsApplication
         ? null
         : Running?.Roots.Select(root => SuspendedCode.FindEscape(Name, root)).FirstOrDefault(static escape => escape is not null);
@@ -164,7 +181,9 @@ internal class ProgramComputer(
     public IEnumerable<TaskFailure> UnawaitedFailures() =>
         _pastRuns.Append(Running).SelectMany(static run => run?.UnawaitedFailures() ?? []);
 
-    /// <summary>If an escape's method is unknown, fills it in from where the programs are suspended.</summary>
+    /// <summary>
+    /// Completes an escape report that does not name the offending method, by inspecting the awaits at which the programs are suspended.
+    /// </summary>
     public Escape Locate(Escape escape) => escape.Method is not null
         ? escape
         : FindEscape() ?? escape with
@@ -180,7 +199,7 @@ internal class ProgramComputer(
             SwitchOff();
     }
 
-    /// <summary>Frees all processes, after the end of the world.</summary>
+    /// <summary>Frees the unmanaged resources of all this machine's processes, after the simulation has ended.</summary>
     public void Release()
     {
         StopPrograms();
@@ -299,7 +318,9 @@ internal class ProgramComputer(
         }
     }
 
-    /// <summary>Returns whether correct code can end with an exception, because it has lost a connection, a session or a lease.</summary>
+    /// <summary>
+    /// Returns whether the given exception reports a lost connection, session or lease. Injected faults cause these even in correct code.
+    /// </summary>
     public static bool IsCausedByFault(Exception problem) =>
         problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException or StaleFencingTokenException;
 

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Programs;
 
-/// <summary>A lock or leadership that a program has acquired, in true time.</summary>
+/// <summary>Records a lock or leadership that a program has acquired, with its start and end in the simulator's global time.</summary>
 internal sealed class ProgramLease
 {
     private readonly ProgramComputer _computer;
@@ -23,7 +23,7 @@ internal sealed class ProgramLease
 
     public bool MayAct => _end is null && _handle.MayAct;
 
-    /// <summary>Whether the lease is over, but its token has not been cancelled yet.</summary>
+    /// <summary>Whether the lease has ended but its cancellation token has not fired yet.</summary>
     public bool HasEndedUnnoticed => _end is null && !_handle.MayAct;
 
     public bool IsNearDeadline => _handle.IsNearDeadline;
@@ -35,12 +35,12 @@ internal sealed class ProgramLease
     /// </summary>
     public (TrueTime At, LeaseEndReason Reason) End => _end ?? EndNow(LeaseEndReason.None);
 
-    /// <summary>Records the end, unless the lease has ended before.</summary>
+    /// <summary>Records that the lease has ended for the given reason, unless its end is already recorded.</summary>
     public void Close(LeaseEndReason reason) => _end ??= EndNow(reason);
 
     /// <summary>
-    /// Returns the end time and reason of a lease that is closed now. A fenced lease is backdated to its deadline, which a paused program
-    /// notices late.
+    /// Returns the end time and reason to record for the lease. The time is normally now. For a lease that expired, it is the lease's
+    /// deadline instead, because a paused program notices the expiry only later.
     /// </summary>
     private (TrueTime, LeaseEndReason) EndNow(LeaseEndReason reason) => _handle.EndReason == LeaseEndReason.Fenced
         ? (TrueTime.Later(Begun, TrueTime.Earlier(_computer.Clock.When(_handle.Deadline), _computer.World.Now)), LeaseEndReason.Fenced)

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Programs;
 
-/// <summary>A connection of a program. It connects the simulated network, the real client and the recorded history.</summary>
+/// <summary>
+/// A program's connection to a server. It passes bytes between the production client and the simulated network, and records them in the
+/// history for the checkers.
+/// </summary>
 internal sealed class ProgramLink(ProgramComputer computer, ClientLink link, ILinkOwner owner) : IClientLink
 {
     private ClientTap? _tap;
@@ -19,7 +22,7 @@ internal sealed class ProgramLink(ProgramComputer computer, ClientLink link, ILi
             return;
         if (_tap is null)
         {
-            // The client sends its complete ConnectRequest first. It identifies the session of the connection.
+            // The first bytes sent are always a complete ConnectRequest. It names the session, which selects the history recorder.
             _tap = computer.TapOf(bytes[sizeof(int)..]);
             _tap.Opened(Member.Id);
         }

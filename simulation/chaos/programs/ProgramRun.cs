@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
-/// The programs of a computer between two crashes, with their queued continuations and their timers, which use the computer's clock. When
-/// the computer loses power, all of this is discarded: no continuation, finally block or timer runs any more.
+/// A simulated process: one machine's programs from startup until a crash, with their queued continuations and their timers, which use the
+/// machine's clock. A crash discards all of this, so no further continuation, finally block or timer runs.
 /// </summary>
 internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, computer.WorldThread)
 {
@@ -66,7 +66,9 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
     /// <summary>Returns the exceptions of an application's tasks that nobody has awaited so far, the oldest first.</summary>
     public virtual IEnumerable<TaskFailure> UnawaitedFailures() => [];
 
-    /// <summary>Calls a function of the test or the simulator in the middle of a step. It does not count as code of the program.</summary>
+    /// <summary>
+    /// Calls the given test or simulator function in the middle of a program's step, without treating it as that program's code.
+    /// </summary>
     public virtual T Outside<T>(Func<T> function) => function();
 
     /// <summary>Asks an application to shut down, as SIGTERM does. Plain programs ignore it.</summary>
@@ -82,7 +84,9 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
 
     private void Set(Timer timer, TimeSpan due) => _timers.Enqueue((timer, timer.Setting), ((computer.Now.Instant + due).Ticks, ++_set));
 
-    /// <summary>A timer of a program. Changing it cancels the earlier setting.</summary>
+    /// <summary>
+    /// A simulated timer. Changing it increments <c>Setting</c>, which invalidates the timer's earlier entries in the queue.
+    /// </summary>
     private sealed class Timer(ProgramRun process, TimerCallback callback, object? state) : ITimer
     {
         private readonly ExecutionContext? _context = ExecutionContext.Capture();

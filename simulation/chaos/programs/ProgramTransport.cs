@@ -25,15 +25,15 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun proc
         return new UnreachableLink();
     }
 
-    // This work cancels the tokens of ended leases. It is urgent because a real client runs it on its own threads, without queuing behind
-    // the application's work.
+    // The client uses this work item to fire the cancellation tokens of ended leases. In an application, it is posted as urgent, because
+    // the production client runs it on its own threads instead of queuing it behind the application's work.
     internal override void Run(IThreadPoolWorkItem work) =>
         process.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work, isUrgent: computer.RunsApplication);
 
     internal override void Acquired(LeaseKind kind, string path, ContenderHandle lease) =>
         computer.Leases.Add(new(computer, kind, path, lease));
 
-    /// <summary>A connection to an address without a member.</summary>
+    /// <summary>A dummy connection for an address at which no member exists. It discards everything sent on it.</summary>
     private sealed class UnreachableLink : IClientLink
     {
         public void Send(ReadOnlySpan<byte> bytes) { }

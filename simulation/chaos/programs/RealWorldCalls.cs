@@ -3,10 +3,16 @@ using System.Security.Cryptography;
 
 namespace Quorate.Simulation.Programs;
 
-/// <summary>The .NET methods that return real time or randomness immediately, so that they cannot be detected at run time.</summary>
+/// <summary>
+/// Recognizes nondeterministic .NET methods, such as DateTime.Now and Guid.NewGuid. They involve no other thread or task that the simulator
+/// could notice at run time, so they must be found by scanning the code.
+/// </summary>
 internal static class RealWorldCalls
 {
-    /// <summary>Returns a description of the call and its replacement, or null for any other method.</summary>
+    /// <summary>
+    /// If the given method uses real time or randomness, returns a message that names it and suggests a replacement. Otherwise, returns
+    /// null.
+    /// </summary>
     public static string? DescribeCall(MethodBase called) => called.DeclaringType is { } type && Leaves(type, called)
         ? $"{Written(type, called)}, which leaves the simulation. Use computer.Time, and the world's Seed for random numbers."
         : null;

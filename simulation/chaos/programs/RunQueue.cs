@@ -1,13 +1,16 @@
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
-/// The queue of continuations of asynchronous code in the simulation. They run in order on the thread of the world. The queue provides the
-/// SynchronizationContext and the TaskScheduler of the code.
+/// Runs the continuations of simulated async code in order, on the simulation thread. It provides that code's SynchronizationContext and
+/// TaskScheduler.
 /// </summary>
-/// <remarks>After the queue has ended, no continuation runs any more. The code never continues, as on a computer that lost power.</remarks>
+/// <remarks>After <c>End</c>, no continuation runs any more, as on a machine that has lost power.</remarks>
 internal class RunQueue(string name, WorldThread thread)
 {
-    /// <summary>Flows with the execution context of the code. If it appears on another thread, code has left the simulation.</summary>
+    /// <summary>
+    /// Tags simulated code with its queue. The value flows with the ExecutionContext, so if the change handler sees it on another thread,
+    /// the code has escaped the simulation.
+    /// </summary>
     private static readonly AsyncLocal<RunQueue?> Origin = new(Moved);
 
     private readonly Queue<(SendOrPostCallback Callback, object? State)> _ready = new(), _urgent = new();
@@ -61,7 +64,10 @@ internal class RunQueue(string name, WorldThread thread)
         }
     }
 
-    /// <summary>Starts asynchronous code and marks its execution context. Call this within <see cref="Enter"/>.</summary>
+    /// <summary>
+    /// Starts the given async code, and tags its ExecutionContext with this queue so that a move to another thread is detected. Call this
+    /// within <see cref="Enter"/>.
+    /// </summary>
     public Task Begin(Func<Task> code)
     {
         Origin.Value = this;
@@ -82,7 +88,7 @@ internal class RunQueue(string name, WorldThread thread)
         return true;
     }
 
-    /// <summary>Runs a continuation that has left the queue.</summary>
+    /// <summary>Runs a dequeued continuation under a new synchronization context.</summary>
     protected virtual void RunStep(SendOrPostCallback callback, object? state)
     {
         SynchronizationContext.SetSynchronizationContext(new TurnContext(this));
@@ -109,8 +115,9 @@ internal class RunQueue(string name, WorldThread thread)
     }
 
     /// <summary>
-    /// The synchronization context of a single continuation. With a shared context, .NET would run the continuations of a completed task
-    /// inline, deep in the stack of other code and without this queue's task scheduler.
+    /// A synchronization context that is created anew for each continuation, which forces .NET to post every awaiter's continuation to the
+    /// queue. With one shared context, .NET would run the continuations of a completed task inline, deep in the stack of other code and
+    /// without this queue's task scheduler.
     /// </summary>
     private sealed class TurnContext(RunQueue queue) : SimulatedContext
     {

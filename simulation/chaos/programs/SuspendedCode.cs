@@ -4,25 +4,30 @@ using System.Runtime.ExceptionServices;
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
-/// Finds out what suspended code waits for. Real timers, sockets and work on the thread pool never complete because of events in the
-/// simulation. Code that waits for them has left the simulation, even if it was never seen on another thread.
+/// Finds out what a suspended async method is awaiting. The simulator does not control real timers, sockets or thread pool work, so code
+/// that awaits them has escaped the simulation, even if it has not yet run on another thread.
 /// </summary>
 /// <remarks>
-/// It uses reflection to follow .NET's state machines from the task of a program to the object that it finally waits for. It skips what it
-/// does not recognize, so it reports no false escapes.
+/// It uses reflection to follow the chain of async state machines from a program's task to the object that is ultimately awaited. It skips
+/// objects that it does not recognize, to avoid false reports.
 /// </remarks>
 internal static class SuspendedCode
 {
     private const int DepthMax = 64;
     private const BindingFlags Fields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    /// <summary>Returns an escape if a program waits for something outside the simulation, or null.</summary>
+    /// <summary>
+    /// Returns an escape report if the given task is ultimately awaiting something that the simulator does not control, such as a real
+    /// timer. Otherwise, returns null.
+    /// </summary>
     public static Escape? FindEscape(string program, Task root) => Visit(new(program, null, 0, new()), root);
 
-    /// <summary>Returns the name of the innermost suspended method of the user, or null.</summary>
+    /// <summary>Returns the name of the innermost user method in the given task's chain of awaits, or null if there is none.</summary>
     public static string? Where(Task root) => TrailOf(root).Innermost;
 
-    /// <summary>Returns unobserved exceptions of tasks that suspended code references.</summary>
+    /// <summary>
+    /// Returns the unobserved exceptions of failed tasks that are referenced by the async methods in the given task's chain of awaits.
+    /// </summary>
     public static IReadOnlyList<Exception> Unobserved(Task root) => TrailOf(root).Unobserved;
 
     private static Trail TrailOf(Task root)
@@ -32,7 +37,7 @@ internal static class SuspendedCode
         return trail;
     }
 
-    /// <summary>The objects visited during a search.</summary>
+    /// <summary>The results collected while following a chain of awaits.</summary>
     private sealed class Trail
     {
         public string? Innermost { get; set; }
@@ -40,7 +45,7 @@ internal static class SuspendedCode
         public List<Exception> Unobserved { get; } = [];
     }
 
-    /// <summary>The position of a search: the program and its current method.</summary>
+    /// <summary>The current position in a chain of awaits: the program, the innermost user method so far, and the depth.</summary>
     private readonly record struct Position(string Program, string? Method, int Depth, Trail Trail)
     {
         public Position Deeper => this with { Depth = Depth + 1 };
@@ -54,12 +59,15 @@ internal static class SuspendedCode
         Task { IsCompleted: true } => null,
         Task task when MachineOf(task) is { } machine => VisitMachine(place, machine),
         Task task => VisitPromise(place, task),
-        IAsyncStateMachine machine => VisitMachine(place, machine),   // an iterator is its own state machine
+        // An async iterator is awaited directly as a state machine, with no task around it.
+        IAsyncStateMachine machine => VisitMachine(place, machine),
         not null when IsOutside(awaited.GetType()) => place.Found("it waits for real I/O"),
         _ => null,
     };
 
-    /// <summary>Returns the state machine in the task that the compiler's builder created for it.</summary>
+    /// <summary>
+    /// Returns the state machine of the async method that returned the given task, or null if the task does not belong to an async method.
+    /// </summary>
     private static object? MachineOf(Task task) =>
         task.GetType() is { IsGenericType: true } type && type.Name.StartsWith("AsyncStateMachineBox", StringComparison.Ordinal)
             ? ValueOf(task, type, "StateMachine")
@@ -96,7 +104,10 @@ internal static class SuspendedCode
         return isUserCode && leaves ? place.Found("it awaits something with ConfigureAwait(false)") : Visit(place.Deeper, awaited);
     }
 
-    /// <summary>Returns what an awaiter waits for: the first task or source in it, through any number of nested structures.</summary>
+    /// <summary>
+    /// Returns the Task or IValueTaskSource that the given awaiter wraps, searching its nested structs too. Sets <paramref name="leaves"/>
+    /// if the await uses ConfigureAwait(false).
+    /// </summary>
     private static object? Awaited(object awaiter, out bool leaves)
     {
         leaves = false;
@@ -139,7 +150,9 @@ internal static class SuspendedCode
         return RunsOnThePool(task) || IsOfPool(task) ? place.Found("it waits for work on the thread pool, as in Task.Run") : null;
     }
 
-    /// <summary>Returns the unobserved exceptions of a task. Reading them from the task itself would mark them as observed.</summary>
+    /// <summary>
+    /// Returns the unobserved exceptions of the given task. It uses reflection, because reading Task.Exception would mark them as observed.
+    /// </summary>
     public static IEnumerable<Exception> UnobservedOf(Task task)
     {
         var holder = ValueOf(ValueOf(task, typeof(Task), "m_contingentProperties"), null, "m_exceptionsHolder");

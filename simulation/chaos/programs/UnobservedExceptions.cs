@@ -5,9 +5,9 @@ namespace Quorate.Simulation.Programs;
 
 /// <summary>Finds exceptions in tasks that user code does not await.</summary>
 /// <remarks>
-/// .NET reports an unobserved exception when it collects the task, at a time that differs between runs. So each exception is recorded when
-/// it is thrown, with the program and the true time, and garbage collections are forced at fixed points of the run. These find the same
-/// tasks in each run.
+/// .NET reports an unobserved exception only when it garbage collects the task, which happens at a different time in each run. To stay
+/// deterministic, this class records each exception's program and simulated time when it is thrown, and forces garbage collections at fixed
+/// points in the run.
 /// </remarks>
 internal sealed class UnobservedExceptions : IDisposable
 {
@@ -21,8 +21,8 @@ internal sealed class UnobservedExceptions : IDisposable
     /// <summary>An exception and where it was first thrown.</summary>
     private sealed record Observation(int Number, string Program, TrueTime At, Exception Problem);
 
-    /// <summary>Records exceptions until it is disposed. It must be created on the thread of the world.</summary>
-    /// <param name="here">Returns the current program and the true time, or null if its exceptions do not count.</param>
+    /// <summary>Starts recording thrown exceptions, until this instance is disposed. It must be called on the simulation thread.</summary>
+    /// <param name="here">Returns the running program and the simulated time, or null if an exception thrown now should be ignored.</param>
     public UnobservedExceptions(Func<(string Program, TrueTime At)?> here)
     {
         _here = here;
@@ -31,8 +31,10 @@ internal sealed class UnobservedExceptions : IDisposable
     }
 
     /// <summary>Returns the first unobserved exception, or null.</summary>
-    /// <param name="held">Exceptions of tasks that can still be awaited, but are not.</param>
-    /// <param name="before">Of these, only exceptions thrown before this time count.</param>
+    /// <param name="held">
+    /// The exceptions of failed tasks that programs still reference but have not awaited. Garbage collection cannot find these.
+    /// </param>
+    /// <param name="before">An exception in <paramref name="held"/> counts only if it was thrown before this time.</param>
     public TaskFailure? Find(IEnumerable<Exception> held, TrueTime before)
     {
         if (_asked < _thrown.Count)
@@ -65,7 +67,7 @@ internal sealed class UnobservedExceptions : IDisposable
             _thrown.TryAdd(what.Exception, new(_thrown.Count, program, at, what.Exception));
     }
 
-    /// <summary>Handles a collected task with an unobserved exception.</summary>
+    /// <summary>Called when .NET garbage collects a failed task whose exception was never observed.</summary>
     private void Collected(object? sender, UnobservedTaskExceptionEventArgs what)
     {
         lock (_gate)

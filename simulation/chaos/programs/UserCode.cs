@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
-/// The code that the user has written and can change: the assembly that describes the world, and the other projects of the same build. It
-/// excludes .NET, Quorate and packages.
+/// Identifies the code that the user has written and can change: the test's assembly, and the other projects of the same build. It excludes
+/// .NET, Quorate and NuGet packages.
 /// </summary>
 internal sealed class UserCode(Assembly home, IReadOnlyCollection<Type> trusted)
 {
@@ -10,7 +10,9 @@ internal sealed class UserCode(Assembly home, IReadOnlyCollection<Type> trusted)
 
     private readonly HashSet<string> _projects = Projects();
 
-    /// <summary>Returns whether a type belongs to the user's code and is not trusted.</summary>
+    /// <summary>
+    /// Returns whether the given type is part of the user's code, and has not been excluded from scanning with <c>ChaosWorld.Trust</c>.
+    /// </summary>
     public bool Has(Type type) =>
         (type.Assembly == home || (type.Assembly.GetName().Name is { } name && _projects.Contains(name)))
             && !trusted.Contains(Outermost(type));
@@ -35,7 +37,7 @@ internal sealed class UserCode(Assembly home, IReadOnlyCollection<Type> trusted)
             }
             catch (Exception problem) when (problem is JsonException or InvalidOperationException or KeyNotFoundException or IOException)
             {
-                // The file was not written by a build.
+                // Skip a .deps.json file that is unreadable or not in the format that the SDK writes.
             }
         return found;
     }

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Programs;
 
-/// <summary>The thread of a world, shared by all its programs.</summary>
+/// <summary>
+/// Identifies the simulation thread, on which all programs of a run must execute, and records code that escapes to another thread.
+/// </summary>
 internal sealed class WorldThread
 {
     private static readonly TimeSpan PoolTimeout = TimeSpan.FromSeconds(30);
@@ -12,16 +14,18 @@ internal sealed class WorldThread
     /// <summary>The managed id of the thread that may run simulated code. It changes while control is handed to a helper thread.</summary>
     public int Id { get; set; } = Environment.CurrentManagedThreadId;
 
-    /// <summary>Whether the caller runs on another thread.</summary>
+    /// <summary>Whether the caller is running on a thread other than the simulation thread.</summary>
     public bool IsElsewhere => Environment.CurrentManagedThreadId != Id;
 
     /// <summary>The computer whose program runs now, or null.</summary>
     public ProgramComputer? Current { get; set; }
 
-    /// <summary>Whether a computer runs an application. Other threads read it.</summary>
+    /// <summary>
+    /// Whether any machine runs a whole application (<c>RunApplication</c>). Other threads, such as the watchdog, also read this.
+    /// </summary>
     public bool HasApplications { get; set; }
 
-    /// <summary>The first escape detected in this world.</summary>
+    /// <summary>The first report of code that ran outside the simulation thread, or null if there is none.</summary>
     /// <remarks>
     /// With applications, escapes from the test's own code are ignored, because it may use libraries such as EF Core that clean up on the
     /// thread pool.
@@ -31,21 +35,28 @@ internal sealed class WorldThread
     /// <summary>Whether the run has ended, so that later escapes are ignored.</summary>
     public bool IsOver { get; set; }
 
-    /// <summary>The executed steps of all programs, to compare two runs, or null.</summary>
+    /// <summary>
+    /// A record of when each machine ran, used to find where two runs of a seed diverge. Null if this run is not compared with another.
+    /// </summary>
     public List<ProgramTurn>? Turns { get; init; }
 
-    /// <summary>Records code that runs on another thread or returns from one. It can be called on any thread.</summary>
+    /// <summary>
+    /// Records that a program has run outside the simulation thread, or was resumed from another thread. It can be called on any thread.
+    /// </summary>
     public void Escaped(Escape escape) => Record(ref _escape, escape);
 
     /// <summary>Records that the test's own code has escaped to another thread. It can be called on any thread.</summary>
     public void DescriptionEscaped(Escape escape) => Record(ref _escapeOfDescription, escape);
 
-    /// <summary>Waits briefly for the escaped code to reveal its method name, for the report.</summary>
+    /// <summary>
+    /// If the recorded escape does not name the offending method, waits briefly for the other thread to report an escape that does.
+    /// </summary>
     public void AwaitName() => SpinWait.SpinUntil(() => Escape is not { Method: null }, NameTimeout);
 
     /// <summary>
-    /// Waits until the thread pool has started all earlier work, so that programs that left the simulation are detected there. It waits
-    /// twice, since the work that started first may be detected last.
+    /// Waits until the thread pool has started all work queued so far, because user code that escaped to the pool is detected only once it
+    /// runs. It queues a marker item and waits for it twice, since an item that was dequeued before the first marker may not have reported
+    /// its escape yet.
     /// </summary>
     public void AwaitPool()
     {
@@ -58,7 +69,7 @@ internal sealed class WorldThread
         }
     }
 
-    /// <summary>Throws if the caller runs on another thread.</summary>
+    /// <summary>Records an escape and throws if the caller is not on the simulation thread.</summary>
     public void RequireWorldThread(string program)
     {
         if (!IsElsewhere)
@@ -77,5 +88,5 @@ internal sealed class WorldThread
     }
 }
 
-/// <summary>A step of a program.</summary>
+/// <summary>One scheduling turn of a simulated machine: when it ran, and how many messages and continuations it processed.</summary>
 internal readonly record struct ProgramTurn(Times.TrueTime At, int Node, int Steps);

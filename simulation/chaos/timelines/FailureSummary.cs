@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Timelines;
 
-/// <summary>The few events of a run that explain its failure.</summary>
+/// <summary>Selects the few events of a failed run that best explain the failure, for the report.</summary>
 internal sealed class FailureSummary
 {
     private const int FaultsMax = 3, SuccessorsMax = 2, RecentMax = 4, EarlierActsMax = 3, LinesMax = 2;
@@ -33,7 +33,9 @@ internal sealed class FailureSummary
 
     public Violation Violation { get; }
 
-    /// <summary>The time at which things went wrong.</summary>
+    /// <summary>
+    /// The time of the failure's cause: that of a stale lock holder's action if one is to blame, and otherwise that of the violation.
+    /// </summary>
     public TrueTime Moment { get; }
 
     public IReadOnlyList<TimelineEvent> Events { get; }
@@ -44,14 +46,18 @@ internal sealed class FailureSummary
 
     private bool IsKnown(TimelineEvent told) => told.At <= Moment;
 
-    /// <summary>Returns the stale action that is the failure, or its likely cause; null if there is none.</summary>
+    /// <summary>
+    /// Returns the action by a stale lock holder that violated the requirement, or that probably caused the violation. Returns null if
+    /// there is none.
+    /// </summary>
     private StaleAct? StaleCause()
     {
         if (Timeline.Broken?.Resource is { } resource)
             return resource.Violations.Find(found => found.Name == Violation.Checker);
         if (Timeline.Broken is null || Timeline.BreakingAct is not null)
             return null;
-        // A user-defined requirement is checked long after it broke. The likely cause is an accepted action from a stale lock holder.
+        // A user-defined requirement may be checked long after it was violated, so guess the cause: the first action by a stale lock
+        // holder, if the resource accepted it.
         var first = Timeline.Resources.SelectMany(static any => any.Violations).MinBy(static found => found.At);
         return first is { Act.IsAccepted: true } ? first : null;
     }
@@ -64,7 +70,8 @@ internal sealed class FailureSummary
             return LeadingTo(breaking, Moment, EarlierActsMax);
         if (Timeline.Broken?.Resource is { Acts: [.., var final] })
         {
-            // The resource has stopped advancing, most likely when its last holder lost the lease.
+            // KeepsAdvancing failed: the resource no longer gets accepted actions. That most likely began when the last lock holder lost
+            // its lease, so show the events leading up to that.
             var last = Timeline.Acts.Last(act => act.Resource == final.Resource && act.Token == final.Token.Value);
             return LeadingTo(last, Timeline.LeaseOf(last)?.End.At ?? last.Sent, earlierMax: 0);
         }
@@ -85,7 +92,10 @@ internal sealed class FailureSummary
         return [.. lines.Take(LinesMax).Union(lines.TakeLast(LinesMax))];
     }
 
-    /// <summary>Returns the faults and log lines around the last log line that mentions the subject.</summary>
+    /// <summary>
+    /// Returns the faults and log lines close in time to <paramref name="last"/>, the last log line that mentions the id in the failure
+    /// message.
+    /// </summary>
     private IEnumerable<TimelineEvent> Near(LoggedLine last) =>
         FaultsAround([last.Who], since: last.At, until: last.At + Aftermath).Concat(Lines([last.Who], since: last.At, near: last.At));
 
@@ -95,11 +105,12 @@ internal sealed class FailureSummary
         .OrderBy(fault => Timeline.LanesOf(fault).Intersect(computers).Any()).TakeLast(FaultsMax).Select(Timeline.Describe);
 
     /// <summary>
-    /// Returns an action, earlier actions on the same resource or about the failure's subject, and their leases, faults and log lines.
+    /// Returns the events that led up to the action <paramref name="last"/>: the action itself, earlier actions on the same resource,
+    /// actions that mention the id in the failure message, and the related leases, faults and log lines.
     /// </summary>
     /// <param name="last">The action.</param>
     /// <param name="until">The time after which faults no longer matter.</param>
-    /// <param name="earlierMax">The number of earlier actions of each of the two kinds.</param>
+    /// <param name="earlierMax">The most earlier actions to include for the same resource, and likewise for the id.</param>
     private IEnumerable<TimelineEvent> LeadingTo(TimedAct last, TrueTime until, int earlierMax)
     {
         var others = Timeline.Acts.Where(act => act != last && !act.IsRoutine).OrderBy(static act => act.Arrived).ToList();
@@ -109,7 +120,8 @@ internal sealed class FailureSummary
         var since = acts.Select(static act => act.Sent).Concat(mentions.Select(static line => line.At)).Min();
         var computers = acts.Select(static act => act.Who).Union(mentions.Select(static line => line.Who)).ToList();
         var leases = acts.Select(Timeline.LeaseOf).OfType<Programs.ProgramLease>().Select(Timeline.Describe).ToList();
-        // Simultaneous events keep this order, so actions appear between the start and the end of their lease.
+        // The later sort by time is stable, so this order breaks ties. It keeps an action between the start and the end of its lease, even
+        // if their times are equal.
         return
         [
             .. FaultsAround(computers, since, until),
@@ -131,7 +143,10 @@ internal sealed class FailureSummary
             .Select(Timeline.Describe);
     }
 
-    /// <summary>Returns the last log lines about the subject, and the lines and warnings of some computers near a time.</summary>
+    /// <summary>
+    /// Selects log lines for the report: the last ones that mention the id in the failure message, and the given machines' lines and
+    /// warnings that are closest to the time <paramref name="near"/>.
+    /// </summary>
     private IEnumerable<TimelineEvent> Lines(IReadOnlyList<string> computers, TrueTime since, TrueTime near)
     {
         var known = Timeline.Log.Where(line => line.At <= Moment).ToList();
@@ -143,7 +158,8 @@ internal sealed class FailureSummary
     }
 
     /// <summary>
-    /// Returns the events that explain a stale action: the holder's lease, the faults, its successors, and the action itself.
+    /// Returns the events that explain an action by a stale lock holder: its lease, the leases of the next holders, the faults at that
+    /// time, and the action itself.
     /// </summary>
     private List<TimelineEvent> Around(TimedAct stale)
     {
@@ -158,7 +174,7 @@ internal sealed class FailureSummary
         events.AddRange(Timeline.Faults.Where(fault => fault.Begun <= Moment && fault.Ended >= since)
             .OrderBy(fault => Timeline.LanesOf(fault).Contains(stale.Who)).TakeLast(FaultsMax).Select(Timeline.Describe));
         var newer = acts.Where(act => act.Token > stale.Token || (act.Token == stale.Token && act.Who != stale.Who));
-        // The same action by a successor shows the harm best.
+        // Also show one action by a newer lock holder. Prefer one with the same description, because duplicated work shows the harm best.
         if (newer.MinBy(act => (act.What != stale.What, act.Arrived)) is { } next)
             events.Add(Timeline.Describe(next).Last(IsKnown));
         events.AddRange(Lines([stale.Who], since, stale.Sent));
@@ -169,7 +185,10 @@ internal sealed class FailureSummary
         return events;
     }
 
-    /// <summary>Returns the last events of each kind, so that frequent actions do not hide the faults and leases.</summary>
+    /// <summary>
+    /// Returns the last few faults, lease events, actions and log lines. Each kind has its own limit, so that frequent actions do not crowd
+    /// out the others.
+    /// </summary>
     private IEnumerable<TimelineEvent> Recent() => Last(Timeline.Faults.Select(Timeline.Describe))
         .Concat(Last(Timeline.Leases.SelectMany(Timeline.Describe))).Concat(Last(Timeline.Acts.SelectMany(Timeline.Describe)))
         .Concat(Last(Timeline.Log.Select(Timeline.Describe)));

@@ -5,11 +5,11 @@ namespace Quorate.Simulation.Timelines;
 /// <summary>The HTML page of a failed chaos test: its key events and their timeline. All other details are collapsed.</summary>
 internal static class FailureSummaryPage
 {
-    /// <summary>Returns the page.</summary>
-    /// <param name="summary">The story.</param>
+    /// <summary>Returns the HTML of the failure page.</summary>
+    /// <param name="summary">The events that explain the failure.</param>
     /// <param name="test">The name of the test.</param>
     /// <param name="seed">The seed that failed. The reduced scenario may have another seed.</param>
-    /// <param name="scenario">The scenario of the story.</param>
+    /// <param name="scenario">The scenario whose run produced the summary.</param>
     /// <param name="diagram">The name of the file with the diagram of all messages.</param>
     public static string Of(FailureSummary summary, string test, ulong seed, Scenario scenario, string diagram)
     {

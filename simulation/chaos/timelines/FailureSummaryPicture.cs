@@ -19,12 +19,13 @@ internal sealed class FailureSummaryPicture
     {
         (_summary, _timeline) = (summary, summary.Timeline);
         var span = summary.Moment - summary.Events[0].At;
-        // The first event is usually the start of a lease. If that was long ago, it would leave no room for the other events.
+        // If the first event, usually the start of a lease, was long before the others, begin the time axis at the second event, so that
+        // the others are not squeezed together.
         if (summary.Events is [_, var second, ..] && second.At < summary.Moment && span > 2 * (summary.Moment - second.At))
             span = summary.Moment - second.At;
         var margin = span / 10 + TimeSpan.FromMilliseconds(5);
         (From, _to) = (summary.Moment + -(span + margin), summary.Moment + margin);
-        // An application may hold hundreds of other locks.
+        // Draw leases only for the locks that the summary mentions, because an application may hold hundreds of others.
         var toldPaths = _timeline.Leases.Where(lease => _timeline.Describe(lease).Any(summary.Events.Contains))
             .Select(static lease => lease.Path).ToHashSet();
         _leases = [.. _timeline.Leases.Where(lease => toldPaths.Contains(lease.Path) && Overlaps(lease.Begun, lease.End.At))];
@@ -90,7 +91,7 @@ internal sealed class FailureSummaryPicture
                 $"{_timeline.NameOf(lease.Token)}, {lease.Kind} {lease.Path}");
     }
 
-    /// <summary>Draws a bar as a nested picture, which cuts off a label that is too long.</summary>
+    /// <summary>Draws a labelled bar as a nested svg element, so that a label longer than the bar is clipped.</summary>
     private void DrawBar(string kind, TrueTime from, TrueTime to, int y, int height, string label)
     {
         var width = Math.Max(2, X(TrueTime.Earlier(to, _summary.Moment)) - X(from));

@@ -8,7 +8,10 @@ internal sealed class Subject
 {
     private readonly string? _word;
 
-    /// <summary>Picks the rarest word that contains a digit, because it is most likely an id.</summary>
+    /// <summary>
+    /// Guesses the id in the failure message <paramref name="finding"/>: of its words that contain a digit and occur in
+    /// <paramref name="texts"/>, the one that occurs there least often.
+    /// </summary>
     public Subject(string finding, IEnumerable<string> texts)
     {
         var candidates = Words(finding).Where(static word => word.Any(char.IsAsciiDigit)).ToList();

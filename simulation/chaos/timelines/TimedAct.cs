@@ -11,12 +11,18 @@ internal sealed record TimedAct(string Resource, string Who, long? Token, bool M
     /// <summary>Whether the action was lost on its way. Then <see cref="Arrived"/> says when it would have arrived.</summary>
     public bool IsLost { get; set; }
 
-    /// <summary>Whether the action is omitted as context for other actions in a report, such as a transaction rollback.</summary>
+    /// <summary>
+    /// Whether this is an uninteresting action, such as a transaction rollback, that a report omits when it lists the actions leading up to
+    /// a failure.
+    /// </summary>
     public bool IsRoutine { get; set; }
 
     /// <summary>Text appended to the report's line about the arrival, such as the reason for a rejection.</summary>
     public string Remark { get; set; } = "";
 }
 
-/// <summary>The first action that has violated a checker of its resource, with the name and the finding of that checker.</summary>
+/// <summary>
+/// The first action that violated a resource's mutual exclusion or fencing token order, with the name and message of the checker that
+/// reported it.
+/// </summary>
 internal sealed record StaleAct(string Name, string Text, TrueTime At, TimedAct Act);

@@ -2,16 +2,18 @@ using Quorate.Simulation.Programs;
 
 namespace Quorate.Simulation.Timelines;
 
-/// <summary>An event in the words of the application.</summary>
+/// <summary>An event in a failure report, described in the application's terms: a lease, an action, a fault or a log line.</summary>
 /// <param name="At">The time of the event.</param>
 /// <param name="Lane">The computer or resource at which it happened.</param>
 /// <param name="Text">A sentence without the time.</param>
 internal sealed record TimelineEvent(TrueTime At, string Lane, string Text);
 
-/// <summary>The leases, actions, faults and log lines of a finished run, and a sentence for each of them.</summary>
+/// <summary>
+/// Collects the leases, actions, faults and log lines of a finished run, and describes each in a sentence for the failure report.
+/// </summary>
 internal sealed class Timeline
 {
-    /// <summary>The lane of all members.</summary>
+    /// <summary>The name of the timeline row (lane) that all cluster members share.</summary>
     public const string Ensemble = "the cluster";
 
     private const int NamesMax = 3;
@@ -51,12 +53,18 @@ internal sealed class Timeline
 
     public static string Seconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalSeconds:0.000} s");
 
-    /// <summary>Names a token by its rank in the run. Only the order of tokens matters, and real tokens are too long to compare.</summary>
+    /// <summary>
+    /// Returns a short name for a fencing token, such as "token 2" for the second lowest in the run. Only their order matters, and the real
+    /// values are too long for a reader to compare.
+    /// </summary>
     public string NameOf(long? token) => token is { } given ? $"token {_tokens.BinarySearch(given) + 1}" : "no token";
 
     public ProgramLease? LeaseOf(TimedAct act) => Leases.FirstOrDefault(lease => lease.Token == act.Token);
 
-    /// <summary>Returns the computers that a fault affects, or else the lane of the ensemble.</summary>
+    /// <summary>
+    /// Returns the timeline rows (lanes) in which to show the given fault: those of the client machines that it affects, or the cluster's
+    /// row if it affects only servers.
+    /// </summary>
     public IEnumerable<string> LanesOf(FaultSpan fault) => fault.Targets.Union(fault.Directions.Select(static link => link.To))
         .Select(node => _world.Computers[node]).OfType<ProgramComputer>().Select(static computer => computer.Name).DefaultIfEmpty(Ensemble);
 

@@ -1,6 +1,8 @@
 namespace Quorate.Tests.Simulation;
 
-/// <summary>A scenario fails with each planted bug in its fails-with line, and passes without it.</summary>
+/// <summary>
+/// Tests that each scenario fails with every planted bug that its <c>fails-with</c> line lists, and passes without the bug.
+/// </summary>
 [Slow]
 public sealed class ScenarioClaimTests
 {
@@ -18,7 +20,8 @@ public sealed class ScenarioClaimTests
     [Theory]
     [InlineData("fails-with Unheard", "is not a planted bug")]
     [InlineData("fails-with RepliesBeforeFlush TokensIgnored", "does not reveal TokensIgnored")]
-    [InlineData("expect elections 100\nfails-with TokensIgnored", "does not reveal TokensIgnored")]   // fails without the bug, too
+    // This scenario fails even without the planted bug, so its failure does not count as revealing the bug.
+    [InlineData("expect elections 100\nfails-with TokensIgnored", "does not reveal TokensIgnored")]
     public async Task A_fails_with_line_that_the_scenario_does_not_satisfy_is_reported(string lines, string message)
     {
         using var folder = new TempFolder();

@@ -10,7 +10,10 @@ namespace Quorate.Tests.Simulation;
 [Slow]
 public class ScenarioFiles
 {
-    /// <summary>Incidents that cannot happen here: Quorate has no local sessions, and simulated worlds have no ports.</summary>
+    /// <summary>
+    /// The numbers of the real-world incidents that have no S-nn scenario, because they cannot be reproduced: Quorate has no local
+    /// sessions, and the simulated network has no ports.
+    /// </summary>
     private static readonly int[] LeftOut = [15, 65];
 
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Simulation", "scenarios");

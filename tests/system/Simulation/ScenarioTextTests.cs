@@ -6,7 +6,7 @@ using Quorate.Simulation.Disks;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Scenarios as text: parsing restores what was printed, and errors name the line.</summary>
+/// <summary>Tests that a scenario survives printing and parsing unchanged, and that parse errors give the line number.</summary>
 public class ScenarioTextTests
 {
     private static readonly Gen<FaultTarget> GenTarget = Gen.OneOf(
@@ -207,7 +207,9 @@ public class ScenarioTextTests
     public void Comments_and_empty_lines_are_ignored() =>
         Assert.Equal(5, ScenarioText.Parse("# five of them\n\n  members 5   # an odd number\n").Members);
 
-    /// <summary>Resets the properties that do not apply to the kind of a fault, because they are not printed.</summary>
+    /// <summary>
+    /// Resets the properties that the given fault's kind does not use. They are not printed, so parsing could not restore them.
+    /// </summary>
     private static Fault Meant(Fault fault) => fault with
     {
         Duration = fault.Lasts ? fault.Duration : default,

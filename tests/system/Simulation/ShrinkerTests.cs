@@ -5,7 +5,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>A scenario becomes as small as possible and still fails in the same way.</summary>
+/// <summary>Tests that the shrinker makes a failing scenario as small as possible while it still fails in the same way.</summary>
 public class ShrinkerTests
 {
     private static readonly Violation Broken =

@@ -7,7 +7,8 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// On the simulated disk, flushed data survives a crash, each unflushed sector may be lost, and requests for a file complete in order.
+/// Tests the simulated disk: flushed data survives a crash, each unflushed sector may be lost, and the requests for one file complete in
+/// order.
 /// </summary>
 public class SimDiskTests
 {

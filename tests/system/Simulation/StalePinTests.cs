@@ -1,6 +1,9 @@
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Runs a copy of the planted-bugs program against a stale catches.txt.</summary>
+/// <summary>
+/// Tests that the planted-bugs program fails when catches.txt, its record of which seed and checker catch each bug, is out of date. They
+/// run a copy of the program.
+/// </summary>
 [Slow]
 public sealed class StalePinTests
 {

@@ -3,13 +3,14 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Members that are stopped cleanly while the others continue.</summary>
+/// <summary>Tests the graceful shutdown of one member while the rest of the cluster keeps serving.</summary>
 public class StoppingTests
 {
     [Fact]
     public void A_member_that_stops_does_not_wait_for_the_writes_of_others()
     {
-        // The journal is never idle: at each flush, there are entries for the next one.
+        // The clients keep the journal busy: whenever a flush completes, more entries are waiting. Shutdown must not wait for an idle
+        // journal.
         var outcome = Outcome.Of(ScenarioText.Parse("""
             seed 1
             members 3
@@ -30,7 +31,7 @@ public class StoppingTests
         Assert.InRange(GoneAfter(outcome, "restart leader"), 0, 0.5);
     }
 
-    /// <summary>Returns the seconds from a fault until the next server stops.</summary>
+    /// <summary>Returns the seconds between the log line of the given fault and the next log line that reports a stopped server.</summary>
     private static double GoneAfter(Outcome outcome, string fault)
     {
         var lines = outcome.Log.SkipWhile(line => !line.Text.EndsWith(fault, StringComparison.Ordinal)).ToList();

@@ -5,19 +5,20 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// The code that enforces a limit runs only if some seed lowers that limit. So the swarm must vary every limit that is not listed here with
-/// a reason.
+/// Tests that randomly generated scenarios lower every server limit, except those that <c>NotDrawn</c> lists with a reason. The simulator
+/// exercises the code that enforces a limit only if some seed lowers that limit.
 /// </summary>
 public sealed class SwarmLimitsTests
 {
     private static readonly string[] NotDrawn =
     [
-        // Only the TCP host enforces these.
+        // Only the TCP host enforces these limits, and the simulator does not run it.
         nameof(Limits.ConnectionsPerAddress), nameof(Limits.TlsHandshakes), nameof(Limits.PeerHandshakes), nameof(Limits.SaslExchanges),
         nameof(Limits.HttpConnections), nameof(Limits.ReservedDescriptors), nameof(Limits.ConnectionBytes),
-        // No simulated client sends four-letter words, and the guarantees assume forceSync.
+        // The listing limits apply to four-letter words, which no simulated client sends. UnflushedBytes applies only with forceSync off,
+        // but the guarantees that the simulator checks assume that it is on.
         nameof(Limits.ListingLines), nameof(Limits.ListingBytes), nameof(Limits.UnflushedBytes),
-        // This cannot be smaller than a frame, which the requests of a simulated client rarely fill.
+        // This limit cannot be set below the maximum frame size, and a simulated client rarely has that many request bytes outstanding.
         nameof(Limits.RequestBytesPerConnection),
         // Not a real limit: scenarios set it separately.
         nameof(Limits.FirstSequenceNumber),

@@ -5,7 +5,10 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The swarm: three hundred seeds, and one of each world. Some run twice, and some also in another process.</summary>
+/// <summary>
+/// Tests that run generated scenarios: 100 seeds for each of three cluster sizes, and one seed for each scenario family (world). To check
+/// determinism, some seeds run twice, and some also run in another process.
+/// </summary>
 [Slow]
 public class SwarmTests
 {
@@ -35,7 +38,8 @@ public class SwarmTests
                 found.Add($"{command}: a second run has another digest.");
         }
         Assert.True(found.Count == 0, string.Join('\n', found));
-        // The bounds are looser than a campaign's targets, because the sample is small.
+        // Check that the runs make real progress. The thresholds are looser than those of a long seed campaign, because this sample is
+        // small.
         Assert.True(work.MedianWrites >= 60 && work.Stalled < work.Runs / 3, $"The ordinary runs achieve too little: {work}");
         if (members > 1)
             Assert.Equal(InputsLeftOut(), missing);
@@ -66,7 +70,8 @@ public class SwarmTests
             yield return (WorldKinds.Of(seed, members), seed);
         if (members == 1)
             yield break;
-        // Few runs overload the admission gate or fill the client memory, so a hundred seeds may draw none.
+        // Few scenarios overload admission control or exhaust the server's memory for clients, so the first hundred seeds may include none.
+        // Add one of each to cover all input kinds.
         yield return (WorldKinds.Named("fleets"), 3);
         yield return (WorldKinds.Named("little-memory"), 1);
     }

@@ -5,7 +5,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Clocks, the event queue, and random numbers.</summary>
+/// <summary>Tests the simulator's clocks, event queue and random number streams.</summary>
 public class TimeTests
 {
     private static readonly Gen<DriftingClock> GenClock =

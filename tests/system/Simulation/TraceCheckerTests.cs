@@ -4,7 +4,10 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The checkers that receive the members' traces. Each sees a correct trace, and one with the error that it must find.</summary>
+/// <summary>
+/// Tests the checkers that observe the members' role changes, commits and applied entries. Each checker must accept a correct trace and
+/// report a faulty one.
+/// </summary>
 public class TraceCheckerTests
 {
     private static readonly ServerId A = new(1), B = new(2);
@@ -184,7 +187,7 @@ public class TraceCheckerTests
         var checker = new CommitRule();
         checker.Committed(A, new(1), new(1), 1);
         checker.Became(A, Role.Leader, new(3), A);
-        checker.Applied(A, Entry(1, 1, 0));   // committed before it became the leader
+        checker.Applied(A, Entry(1, 1, 0));   // This entry of an older term is allowed, because A committed it before becoming leader.
         checker.Committed(A, new(2), new(1), 2);
         checker.Committed(A, new(3), new(3), 3);
         checker.Applied(A, Entry(2, 2, 0));

@@ -3,7 +3,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The digest of a run depends on each byte of each event.</summary>
+/// <summary>Tests that the digest of a simulator run depends on every byte of every event.</summary>
 public class TraceDigestTests
 {
     [Fact]

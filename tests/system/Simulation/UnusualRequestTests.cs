@@ -3,7 +3,10 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Each workload of <see cref="SwarmClients"/> provokes the error that it targets, and passes all checkers.</summary>
+/// <summary>
+/// Tests that the unusual workloads of <see cref="SwarmClients"/> provoke the error codes that they are designed for, and pass all
+/// checkers.
+/// </summary>
 public class UnusualRequestTests
 {
     [Theory]

@@ -3,7 +3,10 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Fault-free lulls and filler data let a run do useful work. These tests cover both, and the metrics for that work.</summary>
+/// <summary>
+/// Tests the metrics for how much work a simulator run completes, and two ways to increase it: fault-free periods (lulls) and clients that
+/// write filler data.
+/// </summary>
 public sealed class UsefulWorkTests
 {
     [Fact]

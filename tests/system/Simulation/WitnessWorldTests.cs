@@ -2,7 +2,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Simulated witnesses close the sessions of dead clients. The swarm checks only that witnesses are safe.</summary>
+/// <summary>
+/// Tests that a simulated witness process does close the session of a client that has exited. Randomized runs check only that it never
+/// closes the session of a live client.
+/// </summary>
 public sealed class WitnessWorldTests
 {
     [Theory]

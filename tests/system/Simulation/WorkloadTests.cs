@@ -5,7 +5,7 @@ using Quorate.Simulation.Histories;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The shipped client with each of its workloads in worlds with one member, under all checkers.</summary>
+/// <summary>Tests that run the production client with each simulator workload against a single server, with all checkers enabled.</summary>
 public class WorkloadTests
 {
     private static readonly FaultTarget One = FaultTarget.Member(new(1));
@@ -58,7 +58,8 @@ public class WorkloadTests
     {
         var world = new World(Of(6, "islands"));
         Assert.Null(world.Run().Violation);
-        // The new clients of the healed phase have higher numbers.
+        // Ignore the extra clients that the simulator starts after all faults have healed. They are numbered after the scenario's own
+        // clients.
         var touched = world.HistoryCheckers.History.Operations
             .Where(operation => operation.Request.Path.Length > 0 && operation.Client <= world.Scenario.Clients.Count)
             .Select(operation => (operation.Client, Island: operation.Request.Path.Split('/')[1])).Distinct().ToList();

@@ -3,7 +3,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The table of worlds, and the independence of a seed's choices. These tests expand seeds, and run none.</summary>
+/// <summary>
+/// Tests the table of scenario families (worlds), and that the random choices made from one seed are independent of each other. The tests
+/// generate scenarios but do not run them.
+/// </summary>
 public sealed partial class WorldKindTests
 {
     [Fact]

@@ -34,7 +34,9 @@ internal sealed class CommandProcess : IDisposable
         }
     }
 
-    /// <summary>The process that runs the program of quorate lock, elect or register.</summary>
+    /// <summary>
+    /// The process id of the job-guard child, which runs the user's program for <c>quorate lock</c>, <c>elect</c> or <c>register</c>.
+    /// </summary>
     public int Guard => Directory.EnumerateDirectories("/proc").Select(Path.GetFileName)
         .Where(static name => char.IsAsciiDigit(name![0])).Select(static name => int.Parse(name!, CultureInfo.InvariantCulture))
         .First(process => ParentOf(process) == _process.Id && File.ReadAllText($"/proc/{process}/comm") == "job-guard\n");
@@ -66,7 +68,7 @@ internal sealed class CommandProcess : IDisposable
         }
         catch (IOException)
         {
-            return 0;   // has ended
+            return 0;   // The process has already exited.
         }
     }
 

@@ -3,12 +3,15 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>Runs commands of the SDK. The tests may themselves run under <c>dotnet test</c>, whose environment must not apply.</summary>
+/// <summary>
+/// Runs .NET SDK commands. If the tests themselves run under <c>dotnet test</c>, its MSBuild environment variables are not passed on to
+/// these commands.
+/// </summary>
 internal static class DotnetCommand
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>The folder of Kernel.sln.</summary>
+    /// <summary>The repository root: the directory that contains Kernel.sln.</summary>
     public static string Root
     {
         get
@@ -32,7 +35,8 @@ internal static class DotnetCommand
     }
 
     /// <summary>
-    /// Creates start info that drops the current MSBuild environment, and leaves no build servers running.
+    /// Returns start info for the given program, with the inherited MSBuild environment variables removed, and with settings that keep a
+    /// build from leaving build servers running.
     /// </summary>
     public static ProcessStartInfo Of(string folder, string program, params string[] arguments)
     {
@@ -43,11 +47,15 @@ internal static class DotnetCommand
             ("DOTNET_ROOT", Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory())), ("DOTNET_NOLOGO", "1"),
             ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"), ("MSBUILDDISABLENODEREUSE", "1")])
             command.Environment[name] = value;
-        command.Environment.TryAdd("UseSharedCompilation", "false");   // .ci/run manages its own compiler server
+        // Do not start a compiler server, unless the variable is already set: .ci/run sets it, and manages its own server.
+        command.Environment.TryAdd("UseSharedCompilation", "false");
         return command;
     }
 }
 
-/// <summary>For tests that build or pack projects. They run one at a time, in parallel with all other tests.</summary>
+/// <summary>
+/// The xUnit collection for tests that build or pack projects. These tests never overlap with each other, but may run in parallel with
+/// tests outside the collection.
+/// </summary>
 [CollectionDefinition("builds")]
 public static class BuildingTests;

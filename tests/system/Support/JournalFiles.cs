@@ -1,11 +1,11 @@
 namespace Quorate.Tests.Support;
 
-/// <summary>The files of a running server's journal.</summary>
+/// <summary>A helper for tests that depend on the journal files of a running server.</summary>
 internal static class JournalFiles
 {
     /// <summary>
-    /// Waits until a new server has created its first journal segment. That can happen after it starts listening, and the server
-    /// stops if a test has removed its data directory by then.
+    /// Waits until a new server has created its first journal segment. The server may do so after it starts listening, and it stops if the
+    /// test has already removed its data directory.
     /// </summary>
     public static async Task Created(string folder)
     {

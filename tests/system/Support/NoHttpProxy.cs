@@ -4,7 +4,9 @@ using System.Net;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>Makes all tests ignore the variable http_proxy. .NET would send even their requests for 127.0.0.1 to that proxy.</summary>
+/// <summary>
+/// Makes all tests ignore the http_proxy environment variable. Otherwise .NET would send even requests for 127.0.0.1 through the proxy.
+/// </summary>
 public sealed class NoHttpProxy
 {
     public NoHttpProxy() => HttpClient.DefaultProxy = new WebProxy();

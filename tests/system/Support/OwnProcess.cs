@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Support;
 
-/// <summary>A process for a single test, without the tasks, timers and garbage that other tests leave behind.</summary>
+/// <summary>Runs a test in its own process, isolated from the tasks, timers and garbage that other tests leave behind.</summary>
 internal static class OwnProcess
 {
     private const string Variable = "QUORATE_OWN_PROCESS";

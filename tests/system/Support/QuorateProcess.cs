@@ -3,11 +3,14 @@ using System.Net;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>A quorate server process, built with the tests. It can run in a network namespace.</summary>
+/// <summary>Runs the quorate server that was built with these tests as a child process, optionally in a network namespace.</summary>
 internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
-    /// <summary>The native build in NATIVE_QUORATE, or else <see cref="CommandFile"/>, which is JIT-compiled on each start.</summary>
+    /// <summary>
+    /// The path of the quorate program under test: the native executable named by the NATIVE_QUORATE environment variable if set, and
+    /// otherwise the managed <see cref="CommandFile"/>, which is JIT-compiled on each start.
+    /// </summary>
     public static string DefaultProgram => Environment.GetEnvironmentVariable("NATIVE_QUORATE") ?? CommandFile();
 
     /// <summary>The command line that starts <see cref="DefaultProgram"/>.</summary>
@@ -16,7 +19,9 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     /// <summary><see cref="Words"/>, quoted for a shell.</summary>
     public static string QuotedWords => string.Join(' ', Words.Select(static word => $"'{word}'"));
 
-    /// <summary>The program: the command of this repository, or that of another version. It is a .dll or a native program.</summary>
+    /// <summary>
+    /// The path of the quorate .dll or native executable to start. It defaults to this repository's build; set it to run another version.
+    /// </summary>
     public string Program { get => field ??= DefaultProgram; set; }
 
     protected override ProcessStartInfo Command

@@ -4,22 +4,26 @@ using System.Net.Sockets;
 namespace Quorate.Tests.Support;
 
 /// <summary>
-/// The ports for the servers of tests. Several test programs run at once, and a port is unused between its choice and the start of its
-/// server. So each program reserves blocks of ports, by listening on the first port of each block until the program ends.
+/// Allocates ports for test servers. A port stays unbound between being chosen and the start of its server, so a concurrent test process
+/// could choose it too. To prevent that, each process reserves whole blocks of ports, by listening on the first port of each block until it
+/// exits.
 /// </summary>
 internal static class ReservedPorts
 {
-    /// <summary>The range is below the ephemeral ports, which the system gives to connections.</summary>
+    /// <summary>The reservable ports lie below the OS's ephemeral range, so that no outgoing connection can take one of them.</summary>
     private const int First = 20_000, Blocks = 120, BlockLength = 100;
 
-    /// <summary>After reserving this many blocks, a program reuses its own and leaves the rest to other programs.</summary>
+    /// <summary>
+    /// The most port blocks that one test process reserves. After that it reuses its own blocks, so that some remain for other test
+    /// processes.
+    /// </summary>
     private const int OwnBlocksMax = 50;
 
     private static readonly Lock Gate = new();
     private static readonly Queue<Socket> OwnBlocks = [];
     private static int _next, _end;
 
-    /// <summary>Returns the first of several free ports in a row.</summary>
+    /// <summary>Finds <paramref name="count"/> consecutive free ports, and returns the first.</summary>
     public static int Take(int count)
     {
         lock (Gate)

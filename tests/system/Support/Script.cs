@@ -6,7 +6,7 @@ namespace Quorate.Tests.Support;
 /// <summary>Runs programs in other languages and reads their output.</summary>
 internal static class Script
 {
-    /// <summary>Longer than the timeout of the scripts themselves.</summary>
+    /// <summary>The default time limit for a program. It is longer than the scripts' own timeouts, so that those fire first.</summary>
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(480);
 
     /// <summary>The last line of a successful script.</summary>
@@ -14,7 +14,9 @@ internal static class Script
 
     public static string PathOf(string name) => Path.Combine(AppContext.BaseDirectory, "EndToEnd", "Foreign", "scripts", name);
 
-    /// <summary>Runs a program that checks its own results. Returns its output.</summary>
+    /// <summary>
+    /// Runs a self-checking program, asserts that it exits with 0 and prints the <c>Verdict</c> line, and returns its output.
+    /// </summary>
     public static async Task<string> RunToVerdict(ProcessStartInfo command, CancellationToken cancel, TimeSpan? timeLimit = null)
     {
         var (exit, output) = await Run(command, cancel, timeLimit);
@@ -22,7 +24,7 @@ internal static class Script
         return output;
     }
 
-    /// <summary>Runs a program. Returns its output, including errors.</summary>
+    /// <summary>Runs the given command, and returns its exit code and its combined stdout and stderr.</summary>
     public static async Task<(int Exit, string Output)> Run(ProcessStartInfo command, CancellationToken cancel, TimeSpan? timeLimit = null)
     {
         (command.RedirectStandardInput, command.RedirectStandardOutput, command.RedirectStandardError) = (true, true, true);
@@ -49,7 +51,7 @@ internal static class Script
 
         void Keep(object sender, DataReceivedEventArgs line)
         {
-            // Null marks the end of stdout or stderr, and must not add a blank line to the other stream's output.
+            // A null line signals the end of stdout or stderr. Appending it would insert a blank line into the combined output.
             if (line.Data is null)
                 return;
             lock (output)

@@ -7,14 +7,17 @@ using System.Text;
 namespace Quorate.Tests.Support;
 
 /// <summary>
-/// A server in a separate process, with its own folder and port. The test ends it by its process id, and keeps its output for error
-/// messages.
+/// Runs a server as a child process with its own directory and port, and captures its output for failure messages. Disposing kills the
+/// process.
 /// </summary>
 internal abstract class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(120);
 
-    /// <summary>The wait for srvr is short, because tests also ask suspended and isolated servers for their mode.</summary>
+    /// <summary>
+    /// How long <c>Mode</c> waits for a reply to srvr. It is short because tests also query suspended and partitioned servers, which never
+    /// reply.
+    /// </summary>
     private static readonly TimeSpan ModeTimeout = TimeSpan.FromSeconds(2);
 
     private const int OutputKept = 64 * 1024;
@@ -30,7 +33,8 @@ internal abstract class ServerProcess : IAsyncDisposable
         Config = Path.Combine(Folder, "zoo.cfg");
         File.WriteAllLines(Config,
         [
-            $"dataDir={Data.Replace(@"\", @"\\", StringComparison.Ordinal)}",   // a backslash would begin an escape
+            // Double the backslashes of a Windows path, because zoo.cfg treats a backslash as an escape character.
+            $"dataDir={Data.Replace(@"\", @"\\", StringComparison.Ordinal)}",
             $"clientPort={Port}",
             $"clientPortAddress={Address}",
             .. settings.Select(setting => $"{setting.Key}={setting.Value}"),
@@ -54,7 +58,7 @@ internal abstract class ServerProcess : IAsyncDisposable
     /// <summary>The working folder of the process, if it is not <see cref="Folder"/>.</summary>
     public string? WorkingFolder { get; init; }
 
-    /// <summary>Changes a setting, which applies from the next start on.</summary>
+    /// <summary>Changes a setting in zoo.cfg. It takes effect the next time the server starts.</summary>
     public void Configure(string key, string value) => File.WriteAllLines(
         Config, [.. File.ReadAllLines(Config).Where(line => !line.StartsWith(key + "=", StringComparison.Ordinal)), $"{key}={value}"]);
 
@@ -75,7 +79,8 @@ internal abstract class ServerProcess : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns whether the server prints a text within a time, or has printed it already. Its output may arrive later than its replies.
+    /// Waits up to <paramref name="timeout"/> for the given text to appear in the server's output, and returns whether it did. Waiting is
+    /// necessary because a log line may arrive after the reply to the request that caused it.
     /// </summary>
     public async Task<bool> Prints(string text, TimeSpan timeout, CancellationToken cancel)
     {
@@ -173,7 +178,10 @@ internal abstract class ServerProcess : IAsyncDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    /// <summary>All servers answer srvr by default. The reply contains the mode only if the server serves clients.</summary>
+    /// <summary>
+    /// Returns whether the server is serving clients. It uses the four-letter word srvr, which is enabled by default and reports a mode
+    /// only while the server is serving.
+    /// </summary>
     private async Task<bool> Serves(CancellationToken cancel) => await Mode(cancel) is not null;
 
     /// <summary>Returns the mode in the reply to srvr: leader, follower or standalone. Null if the server does not serve clients.</summary>
@@ -213,11 +221,13 @@ internal abstract class ServerProcess : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns a free port. No other test gets the same port, and the system does not assign it to connections, so that a killed server
-    /// can use it again.
+    /// Returns a free port. Neither another test nor an outgoing connection will take the port, so a killed server can restart on it.
     /// </summary>
     public static int FreePort() => FreePorts(1);
 
-    /// <summary>Returns the first of several free ports in a row, for a program that derives its ports from one.</summary>
+    /// <summary>
+    /// Finds <paramref name="count"/> consecutive free ports and returns the first, for a program that derives all its ports from a base
+    /// port.
+    /// </summary>
     public static int FreePorts(int count) => ReservedPorts.Take(count);
 }

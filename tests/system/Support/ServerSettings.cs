@@ -3,7 +3,7 @@ namespace Quorate.Tests.Support;
 /// <summary>Lines of a zoo.cfg that several tests share.</summary>
 internal static class ServerSettings
 {
-    /// <summary>The settings of the recorded transcripts.</summary>
+    /// <summary>The settings that ZooKeeper ran with when the protocol transcripts were recorded.</summary>
     public static IReadOnlyDictionary<string, string> Recording { get; } = new Dictionary<string, string>
     {
         ["tickTime"] = "500",
@@ -18,15 +18,18 @@ internal static class ServerSettings
     };
 
     /// <summary>
-    /// The same settings with long session timeouts, for nearly all tests. On a slow machine, session expiry and disconnects must not
-    /// break tests of other features.
+    /// The <c>Recording</c> settings with long session timeouts. Nearly all tests use these, so that a slow machine does not fail them
+    /// through unrelated session expiries or disconnects.
     /// </summary>
     public static IReadOnlyDictionary<string, string> LongSessions { get; } = new Dictionary<string, string>(Recording)
     {
         ["maxSessionTimeout"] = "60000",
     };
 
-    /// <summary>The same settings, but empty containers are not deleted, which would disturb tests with random operations.</summary>
+    /// <summary>
+    /// The <c>LongSessions</c> settings with container cleanup effectively off, because deleting empty container znodes in the background
+    /// would disturb tests that run random operations.
+    /// </summary>
     public static IReadOnlyDictionary<string, string> Undisturbed { get; } = new Dictionary<string, string>(LongSessions)
     {
         ["znode.container.checkIntervalMs"] = "3600000",

@@ -3,7 +3,8 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Support;
 
 /// <summary>
-/// Recipes bound to one session. A <c>QuorateConnection</c> would open a new session, hiding how they handle session loss.
+/// Extension methods that create recipes bound to a single session, so that tests can see how a recipe handles session loss. A
+/// <c>QuorateConnection</c> would hide the loss by opening a new session.
 /// </summary>
 internal static class SessionShortcuts
 {

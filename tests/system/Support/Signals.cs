@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>The signals that tests send to processes, with the numbers of Linux.</summary>
+/// <summary>Sends POSIX signals to processes. The signal numbers are those of Linux.</summary>
 internal static class Signals
 {
     public const int Kill = 9, Terminate = 15, Continue = 18, Stop = 19;
@@ -13,10 +13,13 @@ internal static class Signals
     private static readonly TimeSpan StopWait = TimeSpan.FromSeconds(10);
 
     /// <summary>Sends a signal. After <see cref="Stop"/>, waits until no thread of the process can run.</summary>
-    /// <remarks>A single thread receives the signal. On a busy machine the others answer requests until that thread gets a core.</remarks>
+    /// <remarks>
+    /// SIGSTOP is first delivered to a single thread. On a busy machine, the other threads keep answering requests until that thread is
+    /// scheduled.
+    /// </remarks>
     public static void Send(int process, int signal)
     {
-        _ = SendSignal(process, signal);   // fails only for a process that has ended
+        _ = SendSignal(process, signal);   // Ignore the result: kill fails here only if the process has already exited.
         if (signal == Stop)
             SpinWait.SpinUntil(() => !CanRun(process), StopWait);
     }

@@ -5,7 +5,9 @@ internal sealed class TempFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("quorate-test-").FullName;
 
-    /// <summary>Returns the full path of a name such as data/myid, with the separators of this system.</summary>
+    /// <summary>
+    /// Returns the full path for a relative name such as data/myid inside this directory, using the platform's directory separator.
+    /// </summary>
     public string this[string name] => System.IO.Path.Combine(Path, name.Replace('/', System.IO.Path.DirectorySeparatorChar));
 
     public string Write(string name, string text)

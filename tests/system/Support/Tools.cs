@@ -31,7 +31,9 @@ internal static class Tools
 
     public static string? Go { get; } = Candidates("go").FirstOrDefault();
 
-    /// <summary>The programs of a Kerberos server: they create its database, add principals, and serve it.</summary>
+    /// <summary>
+    /// The path of kdb5_util, which creates a Kerberos database. The next two programs add principals to it and run the KDC.
+    /// </summary>
     public static string? Kdb5Util { get; } = Candidates("kdb5_util", "/usr/sbin/kdb5_util").FirstOrDefault();
 
     public static string? KadminLocal { get; } = Candidates("kadmin.local", "/usr/sbin/kadmin.local").FirstOrDefault();
@@ -42,7 +44,7 @@ internal static class Tools
 
     public static string? CliMt { get; } = Candidates("/usr/lib/zookeeper/bin/cli_mt").FirstOrDefault();
 
-    /// <summary>The runtime of these tests, which also runs the server.</summary>
+    /// <summary>The path of the dotnet host, which runs both these tests and the servers that they start.</summary>
     public static string Dotnet => field ??= Environment.GetEnvironmentVariable("DOTNET_HOST_PATH")
         ?? Candidates("dotnet").FirstOrDefault()
         ?? throw new InvalidOperationException("no dotnet on the PATH");
@@ -57,7 +59,7 @@ internal static class Tools
 
     public static string? PromTool { get; } = Candidates("promtool").FirstOrDefault();
 
-    /// <summary>The programs of a PostgreSQL server. Debian keeps them out of the PATH.</summary>
+    /// <summary>The directory of the PostgreSQL server binaries, which Debian does not put on the PATH.</summary>
     public static string? PostgreSqlFolder { get; } = Directory.Exists("/usr/lib/postgresql")
         ? Path.GetDirectoryName(Directory.EnumerateFiles("/usr/lib/postgresql", "initdb", SearchOption.AllDirectories).FirstOrDefault())
         : null;
@@ -66,10 +68,10 @@ internal static class Tools
 
     public static string? Patroni { get; } = Candidates("patroni").FirstOrDefault();
 
-    /// <summary>Where bench/compare/zookeeper-classpath puts Apache's jars.</summary>
+    /// <summary>The directory into which the script bench/compare/zookeeper-classpath installs the jars of Apache ZooKeeper 3.9.</summary>
     public static string ZooKeeper39Folder { get; } = InCache("zookeeper-3.9.4");
 
-    /// <summary>Where bench/applications/package puts the packages of conda-forge.</summary>
+    /// <summary>The directories into which the script bench/applications/package installs Solr, Flink and Spark from conda-forge.</summary>
     public static string SolrPackage { get; } = InCache("apache-solr-9.10.1");
 
     public static string FlinkPackage { get; } = InCache("apache-flink-libraries-2.2.0");
@@ -86,27 +88,34 @@ internal static class Tools
 
     private static bool HasCHeaders => File.Exists("/usr/include/zookeeper/zookeeper.h");
 
-    /// <summary>Returns the command line for a program. On Windows a .dll runs by its .exe, which may be self-contained.</summary>
+    /// <summary>
+    /// Returns the command line that runs the given program. A .dll is run with dotnet, except on Windows, where the .exe next to it is run
+    /// instead, because the build may be self-contained.
+    /// </summary>
     public static string[] CommandLine(string program, params string[] arguments) =>
         Path.GetExtension(program) != ".dll" ? [program, .. arguments]
         : OperatingSystem.IsWindows() ? [Path.ChangeExtension(program, ".exe"), .. arguments]
         : [Dotnet, program, .. arguments];
 
-    /// <summary>Returns how to start a program, as <see cref="CommandLine"/> says, with its output redirected.</summary>
+    /// <summary>Returns start info for the given program's <see cref="CommandLine"/>, with stdout and stderr redirected.</summary>
     public static ProcessStartInfo StartOf(string program, params string[] arguments)
     {
         var line = CommandLine(program, arguments);
         return new(line[0], line[1..]) { RedirectStandardOutput = true, RedirectStandardError = true };
     }
 
-    /// <summary>Returns how to run a Java source file that uses Curator. Skips the test without Curator.</summary>
+    /// <summary>
+    /// Returns start info that runs the given Java source file with Curator on the class path. Skips the test if Curator is not installed.
+    /// </summary>
     public static ProcessStartInfo StartOfCurator(string source)
     {
         NeedCurator();
         return new(Java!, ["-XX:TieredStopAtLevel=1", "-cp", CuratorClassPath, source]);
     }
 
-    /// <summary>Returns how to run the go command with Debian's libraries. Skips the test without ZooKeeper's client for Go.</summary>
+    /// <summary>
+    /// Returns start info that runs the go command with Debian's Go libraries. Skips the test if the Go ZooKeeper client is not installed.
+    /// </summary>
     public static ProcessStartInfo StartOfGo(string cacheFolder, params string[] arguments)
     {
         NeedGoClient();
@@ -116,7 +125,9 @@ internal static class Tools
         };
     }
 
-    /// <summary>Returns how to run a JavaScript file. Skips the test without ZooKeeper's client for Node.js.</summary>
+    /// <summary>
+    /// Returns start info that runs the given JavaScript file. Skips the test if Node.js or its ZooKeeper client is not installed.
+    /// </summary>
     public static ProcessStartInfo StartOfNode(string source)
     {
         var node = Candidates("node").FirstOrDefault();
@@ -143,7 +154,9 @@ internal static class Tools
     public static void NeedZooKeeper39() =>
         Need(Java is not null && Directory.Exists(ZooKeeper39Folder), "a JRE and ZooKeeper 3.9.4 (run bench/compare/zookeeper-classpath)");
 
-    /// <summary>Skips the test without a JDK, or if bench/applications/package has not installed the named package.</summary>
+    /// <summary>
+    /// Skips the test if there is no JDK, or if the script bench/applications/package has not installed the given package.
+    /// </summary>
     public static void NeedPackage(string folder, string name)
     {
         NeedJava();
@@ -182,14 +195,18 @@ internal static class Tools
 
     public static void NeedPerl() => Need(Candidates("perl").Any(), "perl");
 
-    /// <summary>Skips the test without bash, or if a script of the repository has CRLF line ends, which bash cannot run.</summary>
+    /// <summary>
+    /// Skips the test if bash is missing, or if the given script was checked out with CRLF line endings, which bash cannot run.
+    /// </summary>
     public static void NeedBashFor(string script)
     {
         Need(Candidates("bash").Any(), "bash");
         Assert.SkipWhen(File.ReadAllText(script).Contains('\r', StringComparison.Ordinal), $"{script} has CRLF line ends");
     }
 
-    /// <summary>Skips the test without a shell, or without script, which gives the shell a terminal.</summary>
+    /// <summary>
+    /// Skips the test unless both the given shell and the <c>script</c> utility, which runs the shell in a pseudo-terminal, are installed.
+    /// </summary>
     public static void NeedShell(string shell) =>
         Need(Candidates(shell).Any() && Candidates("script").Any(), $"{shell} and bsdutils (script)");
 
@@ -217,7 +234,7 @@ internal static class Tools
         Need(File.Exists($"{JarFolder}/curator-x-discovery.jar"), "libcurator-discovery-java");
     }
 
-    /// <summary>Skips the test if the tools for failing block devices are missing.</summary>
+    /// <summary>Skips the test if the tools needed to inject faults into a block device are missing.</summary>
     public static void NeedBlockDevices()
     {
         Need(Candidates("nbdkit").Any(), "nbdkit");

@@ -4,7 +4,9 @@ namespace Quorate.Tests.Support;
 
 internal static class TransportShortcuts
 {
-    /// <summary>Gives the default connection of an application a transport. The last call wins.</summary>
+    /// <summary>
+    /// Makes the application's default Quorate connection use the given transport. A later call overrides an earlier one.
+    /// </summary>
     public static IServiceCollection UseTransport(this IServiceCollection services, ClientTransport transport) =>
         services.Configure<QuorateOptions>(options => options.Transport = transport);
 }

@@ -3,11 +3,14 @@ using System.Net;
 
 namespace Quorate.Tests.Support;
 
-/// <summary>The real Apache ZooKeeper. It can run in a network namespace.</summary>
+/// <summary>Runs a real Apache ZooKeeper server as a child process, optionally in a network namespace.</summary>
 internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
-    /// <summary>The jars of Netty are optional, because only a secure port needs them. The AdminServer needs servlet-api.</summary>
+    /// <summary>
+    /// The jars from Debian's packages that make up the class path. The Netty jars may be missing, because only a TLS port needs them.
+    /// ZooKeeper's AdminServer needs servlet-api.
+    /// </summary>
     private static readonly string[] DebianJars = ["zookeeper", "netty-codec", "netty-resolver", "slf4j-simple", "servlet-api"];
 
     /// <summary>The jars of the server. The default is ZOOKEEPER_CLASSPATH, or else Debian's package.</summary>

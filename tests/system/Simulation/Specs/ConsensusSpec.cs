@@ -2,18 +2,23 @@ using CsCheck;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>The faults of a disk: it is emptied, loses its last entry, or loses that entry and the repair target.</summary>
+/// <summary>
+/// The disk faults of the model: the disk is wiped, it loses its last log entry, or it loses both that entry and the repair target (the
+/// record of how far the log had reached).
+/// </summary>
 internal enum SpecFault { Wipe, Corruption, LoseTarget }
 
 /// <summary>
-/// Joint consensus, disk ids and repair (simulation/docs/specification.md). A step is a whole exchange of frames, so the model can predict
-/// the exact state of the shipped code after it. Requests that must be refused are steps too.
+/// A model of joint consensus, disk ids and log repair (simulation/docs/specification.md). Each step is a complete message exchange, so the
+/// model can predict the exact state of the production code after the step. Requests that a server must reject are steps too.
 /// </summary>
-/// <param name="Founders">The first voters. Server 1 leads them in term 1.</param>
-/// <param name="Terms">The last term.</param>
+/// <param name="Founders">The initial voters. Server 1 is their leader in term 1.</param>
+/// <param name="Terms">The highest term that the search explores.</param>
 internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
 {
-    /// <summary>The target voters of a reconfig. There are at least two, because a sole voter starts elections by itself.</summary>
+    /// <summary>
+    /// The voters after the reconfig. There must be at least two, because a sole voter would start elections without a step of the model.
+    /// </summary>
     public ServerSet Goal { get; init; } = Founders;
 
     public int Writes { get; init; }
@@ -26,7 +31,9 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
 
     public (int From, int To)[] Pairs => field ??= [.. from a in Ids from b in Ids where a != b select (a, b)];
 
-    /// <summary>Each candidate, with each set of other servers that its requests may reach.</summary>
+    /// <summary>
+    /// All possible elections: each candidate, paired with each subset of the other servers that may receive its vote requests.
+    /// </summary>
     public (int Candidate, ServerSet Reached)[] Ballots => field ??=
     [
         .. from id in Ids
@@ -64,7 +71,10 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         return spec;
     }
 
-    /// <summary>Returns the membership that a server would append now, for a new disk or for the goal; null if there is none.</summary>
+    /// <summary>
+    /// Returns the membership change that the given server would append now as leader, either to register a wiped voter's new disk or to
+    /// move to <c>Goal</c>. Returns null if it would append none.
+    /// </summary>
     public SpecMembership? NextMembership(ConsensusState state, int id)
     {
         if (state[id] is not { IsEstablished: true, HasCommittedMembership: true, Membership: var present })
@@ -121,7 +131,10 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         return Commit(state.With(id, leader), id);
     }
 
-    /// <summary>Commits what a quorum holds. The leader then leaves a committed joint membership, or steps down if it is removed.</summary>
+    /// <summary>
+    /// Commits the entries that a quorum has stored. If its latest membership is then committed, the leader appends the final membership
+    /// after a joint one, or steps down if it is no longer a member.
+    /// </summary>
     private static ConsensusState Commit(ConsensusState state, int id)
     {
         var leader = state[id];
@@ -138,8 +151,9 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     }
 
     /// <summary>
-    /// Returns whether a leader can contact a server. If the server's disk id differs from the membership's, the entries that it accepts
-    /// depend on the probe index, which is not modelled. Such a server is therefore contacted only if its log is empty.
+    /// Returns whether the model lets <c>pair.From</c>, as leader, replicate to <c>pair.To</c>. If the follower's disk id differs from the
+    /// one in the membership, the entries that it accepts depend on the leader's probe index, which is not modelled. Such a follower is
+    /// therefore contacted only if its log is empty.
     /// </summary>
     private static bool MayReplicate(ConsensusState state, (int From, int To) pair) =>
         state[pair.From] is { Leads: true, Membership: var membership } && membership.Has(pair.To)
@@ -168,7 +182,8 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         if (!state[from].Membership.Has(to))
             return state;
         if (state[from].Log != leader.Log)
-            return Replicate(state, pair);   // the final membership
+            // Committing the joint membership made the leader append the final one, so replicate that entry too.
+            return Replicate(state, pair);
         state = state.With(to, state[to].Store(leader.Log, state[from].Commit));
         if (!follower.HasLostTarget || !leader.IsEstablished || !leader.Membership.IsQuorum(known.Confirmers.With(from)))
             return state;
@@ -190,7 +205,10 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         });
     }
 
-    /// <summary>Repairs a log without a leader, from a server that holds the target or has committed that far.</summary>
+    /// <summary>
+    /// Repairs the corrupt log of <c>pair.To</c> by copying from <c>pair.From</c>, which is not a leader. The source must hold the repair
+    /// target, or have committed up to its index.
+    /// </summary>
     private static ConsensusState Fetch(ConsensusState state, (int From, int To) pair)
     {
         var (source, corrupt) = (state[pair.From], state[pair.To]);

@@ -2,7 +2,9 @@ using CsCheck;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>Each test explores a small model exhaustively, and compares the shipped code with it after every transition.</summary>
+/// <summary>
+/// Tests that explore a small model of consensus exhaustively, and compare the production Raft code with the model after every transition.
+/// </summary>
 public class ConsensusSpecTests(ITestOutputHelper output)
 {
     private static readonly ServerSet Three = ServerSet.Of(1, 2, 3);

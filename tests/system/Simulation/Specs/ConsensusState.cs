@@ -32,7 +32,10 @@ internal readonly record struct ByServer<T>(T First, T Second, T Third, T Fourth
     public override string ToString() => $"[{First}; {Second}; {Third}; {Fourth}]";
 }
 
-/// <summary>A membership. Disk ids count the disks of a server from 1, and 0 stands for none.</summary>
+/// <summary>
+/// A cluster membership in the model. A server's disk id starts at 1 and grows with each wipe; 0 means that no disk is registered for the
+/// server.
+/// </summary>
 internal readonly record struct SpecMembership(ServerSet Incoming, ServerSet Outgoing, ByServer<int> DiskIds)
 {
     public bool IsJoint => !Outgoing.IsEmpty;
@@ -76,7 +79,10 @@ internal sealed record SpecServer(SpecLog Log, int DiskId = 1)
     public bool KnowsLeader { get; init; }
     public SpecLeadership? Leadership { get; init; }
 
-    /// <summary>The log before the corruption, whose end is the repair target.</summary>
+    /// <summary>
+    /// The log as it was before the corruption, or null if no such repair is pending. Its last entry is the repair target, which the server
+    /// must reach again.
+    /// </summary>
     public SpecLog? Target { get; init; }
     public bool HasLostTarget { get; init; }
 

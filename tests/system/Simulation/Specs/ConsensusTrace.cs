@@ -5,7 +5,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>A run of the simulator as actions of consensus.m.</summary>
+/// <summary>Translates a simulator run into actions of the Murphi model consensus.m, so that the model can check them.</summary>
 internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
 {
     private readonly record struct Seen(
@@ -17,7 +17,8 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
     private string? _described;
     private ulong _entries;
     private uint _terms;
-    private uint _termBase;   // the first term of an ensemble follows from the wall clock, but the model counts from 1
+    // The offset subtracted from real terms. A cluster derives its first term from the wall clock, but the model counts terms from 1.
+    private uint _termBase;
 
     /// <summary>Model constants that are large enough for this run.</summary>
     public string Constants => $"Servers={World.Members.Length} Founders={World.Scenario.Members} Terms={_terms} Entries={_entries} "
@@ -126,7 +127,9 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
             DoGuarded($"Accept({id}, {Number(now.Term)}, {now.Last.Index})");
     }
 
-    /// <summary>Stores a membership in the model's variable <c>observed</c>.</summary>
+    /// <summary>
+    /// Adds a trace statement that assigns the given membership to the model's variable <c>observed</c>, for use by later statements.
+    /// </summary>
     private void Describe(Membership membership)
     {
         var text = "clear observed"
@@ -140,7 +143,9 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
 
     private uint Number(Term term) => Math.Max(term.Value, _termBase) - _termBase;
 
-    /// <summary>Numbers the disk ids of a server in the order of their appearance.</summary>
+    /// <summary>
+    /// Maps a real disk id to the model's small number: 1 for the first disk seen on the given server, 2 for the next, and 0 for no disk.
+    /// </summary>
     private int Number(ServerId id, ulong diskId)
     {
         if (diskId != 0 && !_diskIds.Contains((id, diskId)))

@@ -3,12 +3,13 @@ using CsCheck;
 namespace Quorate.Tests.Simulation.Specs;
 
 /// <summary>
-/// An election between an unreliable client, which can be disconnected, suspended and killed, and a reliable one, with a resource that both
-/// write to. The znodes are numbered in the order of the queue. Their numbers serve as fencing tokens, and 0 stands for none.
+/// The state of a leader election between two clients that both write to an external resource. One client is unreliable (it can be
+/// disconnected, suspended and killed), and the other is reliable. Their znodes are numbered in creation order. The numbers serve as
+/// fencing tokens, and 0 means no znode.
 /// </summary>
 /// <param name="Number">The znode of the unreliable client.</param>
-/// <param name="Orphan">The znode from before its crash, whose session still exists.</param>
-/// <param name="OrphanTimer">The seconds until that session may be closed.</param>
+/// <param name="Orphan">The znode that the unreliable client left behind when it crashed, whose session still exists.</param>
+/// <param name="OrphanTimer">The seconds until the orphaned znode's session may expire.</param>
 /// <param name="Fence">The seconds until the lease of the unreliable client ends.</param>
 /// <param name="Timer">The seconds until its session may be closed if it stays silent.</param>
 /// <param name="IsLinked">Whether it has a connection.</param>
@@ -16,29 +17,31 @@ namespace Quorate.Tests.Simulation.Specs;
 /// <param name="IsLeader">Whether it was elected and still believes that it leads.</param>
 /// <param name="IsLeaving">Whether it has resigned, but its znode still exists.</param>
 /// <param name="IsExpired">Whether its session has expired without its knowledge.</param>
-/// <param name="InTransit">The token of a write that it has decided on and the resource has not received.</param>
+/// <param name="InTransit">
+/// The fencing token of a write that the unreliable client has issued but the resource has not yet received.
+/// </param>
 /// <param name="Other">The znode of the reliable client.</param>
 /// <param name="OtherIsLeader">Whether the reliable client was elected.</param>
-/// <param name="Last">The last assigned number.</param>
+/// <param name="Last">The number of the most recently created znode.</param>
 /// <param name="Accepted">The token of the last write that the resource has accepted.</param>
 public readonly record struct ElectionState(
     int Number, int Orphan, int OrphanTimer, int Fence, int Timer, bool IsLinked, bool IsPaused, bool IsLeader, bool IsLeaving,
     bool IsExpired,
     int InTransit, int Other, bool OtherIsLeader, int Last, int Accepted)
 {
-    /// <summary>Whether the unreliable client would act now.</summary>
+    /// <summary>Whether the unreliable client may act as leader now: it was elected, and its lease has not ended.</summary>
     public bool MayAct => IsLeader && Fence > 0;
 
-    /// <summary>The lowest number in the queue.</summary>
+    /// <summary>The lowest number among the existing znodes, which is the head of the election queue; 0 if the queue is empty.</summary>
     public int First => Lowest(Lowest(IsExpired ? 0 : Number, Orphan), Other);
 
     private static int Lowest(int a, int b) => a == 0 || (b != 0 && b < a) ? b : a;
 }
 
 /// <summary>
-/// The rules of an election, as a model that is small enough for a complete search. <see cref="FenceSpec"/> proves that a lease ends before
-/// its session. This model shows the consequences for elections, and the use of the token when the lease is not enough: after a pause
-/// between the decision and the write.
+/// A model of the leader election recipe that is small enough for an exhaustive search. <see cref="FenceSpec"/> proves that a lease ends
+/// before its session does. This model shows that two clients therefore never hold leases at the same time, and that fencing tokens protect
+/// the resource when a client pauses between checking its lease and writing.
 /// </summary>
 public static class ElectionSpec
 {
@@ -100,7 +103,9 @@ public static class ElectionSpec
         OrphanTimer = Math.Max(0, state.OrphanTimer - 1),
     });
 
-    /// <summary>The process crashes and another one replaces it without its state. A write in transit still arrives.</summary>
+    /// <summary>
+    /// Crashes the unreliable client and restarts it without its state. A write that it has already issued still reaches the resource.
+    /// </summary>
     private static ElectionState Crash(ElectionState state) => Settle(state with
     {
         Number = 0,
@@ -117,7 +122,9 @@ public static class ElectionSpec
     private static ElectionState Write(in ElectionState state, int token) =>
         token < state.Accepted ? state : state with { Accepted = token };
 
-    /// <summary>Lets both clients act on what they know.</summary>
+    /// <summary>
+    /// Lets both clients react to the current state, for example by taking or giving up leadership. A suspended client does nothing.
+    /// </summary>
     private static ElectionState Settle(ElectionState state)
     {
         if (!state.IsPaused && state.Number > 0)

@@ -28,7 +28,9 @@ public class ElectionSpecTests(ITestOutputHelper output)
         Assert.Equal(by, report.CaughtBy(fault));
     }
 
-    /// <summary>Compares the model with two shipped contenders and a simple queue.</summary>
+    /// <summary>
+    /// Compares the model with two instances of the production election code, which share a simplified in-memory znode queue.
+    /// </summary>
     [Fact]
     public void The_shipped_contenders_agree_with_the_model_in_every_transition()
     {

@@ -7,7 +7,7 @@ public enum RequestStage : byte
 {
     /// <summary>There is no request, and the client is connected.</summary>
     None,
-    /// <summary>There is no request and no connection. The next request is an attach.</summary>
+    /// <summary>There is no request and no connection. The next request will reattach the session on a new connection.</summary>
     Disconnected,
     /// <summary>The request was sent.</summary>
     Sent,
@@ -15,35 +15,42 @@ public enum RequestStage : byte
     RecordedByDeposed,
     /// <summary>The leader has recorded the request, which restarts the session's timer.</summary>
     Recorded,
-    /// <summary>A later confirmation by a majority has shown that the leader still led.</summary>
+    /// <summary>
+    /// After the leader recorded the request, a majority confirmed that it was still the leader, so the request may be answered.
+    /// </summary>
     Confirmed,
 }
 
 /// <summary>The views that a client and the leader have of a session. All times are seconds of true time.</summary>
 /// <param name="Stage">The stage of the outstanding request.</param>
-/// <param name="IsAttach">Whether that request is an attach.</param>
-/// <param name="Age">The time since it was sent, by the client's clock, up to the length of the lease.</param>
-/// <param name="Fence">The rest of the client's lease, by its clock.</param>
-/// <param name="Timer">The silence after which the leader may close the session, by the leader's clock.</param>
+/// <param name="IsAttach">Whether the outstanding request reattaches the session on a new connection.</param>
+/// <param name="Age">The time since the request was sent, by the client's clock, capped at the lease length.</param>
+/// <param name="Fence">The time left on the client's lease, by the client's clock.</param>
+/// <param name="Timer">The time left until the leader may expire the session, by the leader's clock.</param>
 /// <param name="Lag">How long the client's clock must run accurately before it may lose another second.</param>
 /// <param name="Lead">How long the leader's clock must run accurately before it may gain another second.</param>
 /// <param name="IsProposed">Whether the end of the session is in the log.</param>
-/// <param name="Refuses">Whether the leader rejects further touches of the session.</param>
+/// <param name="Refuses">Whether the leader rejects further attempts to keep the session alive.</param>
 /// <param name="IsClosed">Whether the session has ended.</param>
 public readonly record struct FenceState(
     RequestStage Stage, bool IsAttach, int Age, int Fence, int Timer, int Lag, int Lead, bool IsProposed, bool Refuses, bool IsClosed);
 
 /// <summary>
-/// The proof of the lease (kernel/docs/design.md#the-fence), as a model that is small enough for a complete search: a session of six
-/// seconds, clocks with an error of at most a fifth, signs of life, confirmations, elections, and broken connections. With this drift, no
-/// session ends before its client's lease.
+/// A model that proves that no session expires before its client's lease ends (kernel/docs/design.md#the-fence). It is small enough for an
+/// exhaustive search, and covers a six-second session, clocks that drift by at most 20 %, pings, leadership confirmations, elections and
+/// broken connections.
 /// </summary>
 public static class FenceSpec
 {
-    /// <summary>The session timeout, and the length of the lease from the time when a request was sent: 6 × (1 − 1/5)/(1 + 1/5).</summary>
+    /// <summary>
+    /// The session timeout and the lease length, in seconds. The lease runs from the time when a request was sent, and is the timeout
+    /// shortened for clock drift: 6 × (1 − 1/5)/(1 + 1/5).
+    /// </summary>
     public const int Timeout = 6, Length = 4;
 
-    /// <summary>A clock that is wrong by a fifth: one second in five.</summary>
+    /// <summary>
+    /// The drift bound of 20 %: after gaining or losing one second, a clock must run accurately for <c>Steady</c> seconds.
+    /// </summary>
     public const int DriftPpm = 200_000, Steady = 4;
 
     public const string ClosesEarly = "CLOSED-BEFORE-FENCE";
@@ -108,8 +115,9 @@ public static class FenceSpec
         state with { IsClosed = true, IsProposed = false, Stage = RequestStage.Disconnected, IsAttach = false, Age = 0 };
 
     /// <summary>
-    /// Elects a new leader, which receives the requests that the old one had recorded but not confirmed. A close proposed by the old leader
-    /// is applied first or never. The new leader's clock may gain a second immediately.
+    /// Elects a new leader. A request that the old leader had recorded but not confirmed is forwarded again. A session close that the old
+    /// leader proposed is applied either before the new leader serves requests or never. The new leader has its own clock, which may gain a
+    /// second immediately.
     /// </summary>
     private static FenceState Elect(FenceState state) => state with
     {

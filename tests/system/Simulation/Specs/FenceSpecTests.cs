@@ -54,7 +54,10 @@ public class FenceSpecTests(ITestOutputHelper output)
             _heartbeat.Attached(_owner, Timeout, isNew: true, arePongsConfirmed: true, _owner);
         }
 
-        /// <summary>Performs a transition of the model. Returns the difference afterwards, or null.</summary>
+        /// <summary>
+        /// Applies the given model transition to the production code. Returns a description of how the two then differ, or null if they
+        /// agree.
+        /// </summary>
         public string? Follow(Transition<FenceState> transition) => Take(transition.Action, transition.Before) ?? Compare(transition.After);
 
         private string? Take(string action, in FenceState before)

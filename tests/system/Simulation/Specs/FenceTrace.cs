@@ -5,7 +5,9 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>The first session of a run of the simulator as actions of fence.m. Times are ticks of 100 ns.</summary>
+/// <summary>
+/// Translates the life of the first session in a simulator run into actions of the Murphi model fence.m. Times are in ticks of 100 ns.
+/// </summary>
 internal sealed class FenceTrace(string scenario) : ModelTrace(scenario)
 {
     private const int Row = 0;
@@ -33,7 +35,8 @@ internal sealed class FenceTrace(string scenario) : ModelTrace(scenario)
             return;
         var passed = Math.Min(_timeout, (World.Now - _passed).Ticks);
         Steps.Insert(first, $"Pass({passed}, {passed});");
-        Do("if MayConfirm() then Confirm(); end");   // rounds are not observed, so the model confirms as early as it may
+        // The trace does not record leadership confirmation rounds, so let the model confirm at the earliest point that it allows.
+        Do("if MayConfirm() then Confirm(); end");
         _passed = World.Now;
     }
 
@@ -81,7 +84,10 @@ internal sealed class FenceTrace(string scenario) : ModelTrace(scenario)
         _timer = timer;
     }
 
-    /// <summary>Follows a ping, sync or write. The model has a single request, so others are skipped while it is outstanding.</summary>
+    /// <summary>
+    /// Translates the client's pings, syncs and writes into model actions. The model allows only one outstanding request, so requests sent
+    /// while another is outstanding are skipped.
+    /// </summary>
     private void ObserveClient()
     {
         if (_request is { Outcome: OperationOutcome.Answered or OperationOutcome.Unknown })

@@ -37,7 +37,8 @@ public readonly record struct LockState(LockClient A, LockClient B, LockClient C
 }
 
 /// <summary>
-/// The read-write lock: which clients may hold it at the same time, and in which order. Without readers, it is the plain lock.
+/// A model of the read-write lock recipe, which specifies which clients may hold the lock together and in which order they get it. Without
+/// readers, it also models the exclusive lock.
 /// </summary>
 public static class LockSpec
 {
@@ -78,7 +79,9 @@ public static class LockSpec
     private static LockState Enqueue(in LockState state, int client, bool writes) =>
         state.With(client, new(state.Last + 1, writes, Holds: false)) with { Last = state.Last + 1 };
 
-    /// <summary>The znode of a client is deleted. The client loses the lock, or waits again at the end of the queue.</summary>
+    /// <summary>
+    /// Deletes the given client's znode. A client that held the lock loses it; a client that was waiting rejoins the queue at the end.
+    /// </summary>
     private static LockState Lose(in LockState state, int client) =>
         state[client].Holds ? state.With(client, default) : Enqueue(state, client, state[client].Writes);
 

@@ -37,14 +37,19 @@ public class LockSpecTests(ITestOutputHelper output)
         Assert.Equal(report.Transitions, report.ConformedTransitions);
     }
 
-    /// <summary>Three contenders in one queue, whose sessions never end.</summary>
+    /// <summary>
+    /// A test harness that runs the production lock code for three clients that contend for one lock. Their sessions never expire.
+    /// </summary>
     private sealed class Shipped(LeaseLayout layout)
     {
         private readonly SmallQueue _queue = new();
         private readonly SpecContender?[] _contenders = new SpecContender?[LockState.Clients];
         private Instant _now = Instant.Origin;
 
-        /// <summary>Performs a transition of the model. Returns the difference afterwards, or null.</summary>
+        /// <summary>
+        /// Applies the given model transition to the production code. Returns a description of how the two then differ, or null if they
+        /// agree.
+        /// </summary>
         public string? Follow(Transition<LockState> transition)
         {
             _now += TimeSpan.FromSeconds(1);

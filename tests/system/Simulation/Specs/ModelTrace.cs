@@ -11,10 +11,13 @@ internal abstract class ModelTrace(string scenario)
 {
     public List<string> Steps { get; } = [];
 
-    /// <summary>The world. A batch has a single input, so that changes are seen in their order. Clocks are exact.</summary>
+    /// <summary>
+    /// The simulated cluster. Servers process one input per batch, so that the trace sees state changes in the order in which they happen.
+    /// Clocks do not drift.
+    /// </summary>
     protected World World { get; } = new(ScenarioText.Parse(scenario) with { BatchInputs = 1, Drift = 0 }, checkers: []);
 
-    /// <summary>Runs the scenario to the end of its storm.</summary>
+    /// <summary>Runs the scenario to the end of its fault injection phase (the storm), and collects the trace in <c>Steps</c>.</summary>
     public void Record()
     {
         var outcome = World.RunCourse(() =>
@@ -27,16 +30,16 @@ internal abstract class ModelTrace(string scenario)
         Assert.Null(outcome.Violation);
     }
 
-    /// <summary>Adds the steps for the last event of the simulator.</summary>
+    /// <summary>Adds the model statements that describe the simulator event that has just run.</summary>
     protected abstract void Observe();
 
     /// <summary>Adds an action that the model always allows.</summary>
     protected void Do(string action) => Steps.Add($"{action};");
 
-    /// <summary>Adds an action whose guard must hold.</summary>
+    /// <summary>Adds the given action to the trace, preceded by an assertion that the model allows it in the current state.</summary>
     protected void DoGuarded(string action) => Steps.Add($"assert May{action} \"{World.Now}: not allowed: {action}\"; {action};");
 
-    /// <summary>Adds a comparison of the model's state with the kernel's.</summary>
+    /// <summary>Adds an assertion to the trace that the given condition, observed in the kernel, also holds in the model.</summary>
     protected void Expect(string condition) => Steps.Add($"assert {condition} \"{World.Now}: expected {condition}\";");
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_context")]

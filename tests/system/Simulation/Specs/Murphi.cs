@@ -2,17 +2,21 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>The command that checks the models in simulation/docs/models.</summary>
+/// <summary>Runs the <c>check</c> script, which verifies the Murphi models in simulation/docs/models.</summary>
 internal static class Murphi
 {
-    /// <summary>Asserts that a search or a trace has no error.</summary>
+    /// <summary>
+    /// Asserts that the model checker finds no error in the given trace or, if there is no trace, in a search of the model's states.
+    /// </summary>
     public static async Task AssertHolds(string model, string constants, IEnumerable<string>? trace = null)
     {
         var (exit, output) = await Run(model, constants, trace);
         Assert.True(exit == 0 && output.Contains("No error found", StringComparison.Ordinal), output);
     }
 
-    /// <summary>Asserts that a search or a trace ends with the given error.</summary>
+    /// <summary>
+    /// Asserts that the model checker reports the given error for the trace or, if there is no trace, in a search of the model's states.
+    /// </summary>
     public static async Task AssertFails(string error, string model, string constants, IEnumerable<string>? trace = null)
     {
         var (exit, output) = await Run(model, constants, trace);

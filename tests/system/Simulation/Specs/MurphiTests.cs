@@ -1,6 +1,8 @@
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>Searches of small worlds. simulation/docs/specification.md has the commands for larger worlds.</summary>
+/// <summary>
+/// Tests that model-check small configurations of the Murphi models. simulation/docs/specification.md has the commands for larger ones.
+/// </summary>
 [Slow]
 public class MurphiTests
 {

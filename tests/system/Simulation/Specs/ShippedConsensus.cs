@@ -6,7 +6,10 @@ using Quorate.Tests.Consensus;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>The servers of a <see cref="ConsensusSpec"/>, each with the shipped <see cref="Raft"/>.</summary>
+/// <summary>
+/// A test harness that runs the production <see cref="Raft"/> on each server of a <see cref="ConsensusSpec"/>, to compare it with the
+/// model.
+/// </summary>
 internal sealed class ShippedConsensus
 {
     private readonly ConsensusSpec _spec;
@@ -22,7 +25,9 @@ internal sealed class ShippedConsensus
         _world.Settle();
     }
 
-    /// <summary>Performs a transition of the model. Returns the difference afterwards, or null.</summary>
+    /// <summary>
+    /// Applies the given model transition to the production code. Returns a description of how the two then differ, or null if they agree.
+    /// </summary>
     public string? Follow(Transition<ConsensusState> transition)
     {
         Take(transition.Action, transition.ArgIndex, transition.Before);
@@ -89,7 +94,10 @@ internal sealed class ShippedConsensus
         _world.Start(id, repairTarget: _targets[id]);
     }
 
-    /// <summary>Lets a corrupt server time out. The model fetches only after all faults.</summary>
+    /// <summary>
+    /// Advances the corrupt server's clock to its next deadline, so that it fetches its missing entries from <paramref name="source"/>. The
+    /// model takes this step only after all disk faults have happened.
+    /// </summary>
     private void Fetch(RaftMember source, RaftMember corrupt)
     {
         corrupt.Now = corrupt.Now with { Instant = corrupt.Raft.NextDeadline };
@@ -97,7 +105,10 @@ internal sealed class ShippedConsensus
         Exchange((flight, _) => flight.To == source.Id || flight.To == corrupt.Id);
     }
 
-    /// <summary>Completes disk requests and delivers the chosen frames until none is left. Other frames are lost.</summary>
+    /// <summary>
+    /// Completes disk requests and processes frames until none is in flight. A frame is delivered if <paramref name="arrives"/> accepts it,
+    /// and dropped otherwise.
+    /// </summary>
     private void Exchange(Func<FrameInFlight, PeerKind, bool> arrives)
     {
         foreach (var member in _world.All)

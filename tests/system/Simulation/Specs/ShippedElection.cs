@@ -4,7 +4,9 @@ using Quorate.Kernel.Recipes;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>The election of <see cref="ElectionSpec"/> with two shipped contenders.</summary>
+/// <summary>
+/// A test harness that runs the production election code for the two clients of <see cref="ElectionSpec"/>, to compare it with the model.
+/// </summary>
 internal sealed class ShippedElection
 {
     // One model second lasts an hour here, so that the time of the steps within it is negligible.
@@ -17,12 +19,14 @@ internal sealed class ShippedElection
     private Instant _now = Instant.Origin;
     private bool _isLinked = true, _isPaused;
 
-    /// <summary>Performs a transition of the model. Returns the difference afterwards, or null.</summary>
+    /// <summary>
+    /// Applies the given model transition to the production code. Returns a description of how the two then differ, or null if they agree.
+    /// </summary>
     public string? Follow(Transition<ElectionState> transition)
     {
         Take(transition.Action);
         Settle();
-        Settle();   // a contender may back off briefly before it checks again
+        Settle();   // Settle a second time, because a contender may back off briefly before it checks the queue again.
         return Compare(transition.After);
     }
 

@@ -6,10 +6,13 @@ namespace Quorate.Tests.Simulation.Specs;
 /// <param name="Stage">The stage of the ping. It stays <see cref="RequestStage.Sent"/> while the leader cannot record it.</param>
 /// <param name="Age">The time since the ping was sent.</param>
 /// <param name="Fence">The time until the client stops relying on its session.</param>
-/// <param name="Idle">The time since the last touch, as the leader counts it.</param>
-/// <param name="Tail">The uncommitted entries: a digit for each new silence, and <see cref="SilenceSpec.Close"/>.</param>
-/// <param name="Silence">The committed silence.</param>
-/// <param name="IsClosed">Whether the close is committed.</param>
+/// <param name="Idle">The time since the client was last heard from, as the leader counts it.</param>
+/// <param name="Tail">
+/// The uncommitted log entries, one character each: a digit records that many seconds of silence (0 ends a silence), and
+/// <see cref="SilenceSpec.Close"/> closes the session.
+/// </param>
+/// <param name="Silence">How long the client has been silent according to the committed log.</param>
+/// <param name="IsClosed">Whether the entry that closes the session is committed.</param>
 internal readonly record struct SilenceState(RequestStage Stage, int Age, int Fence, int Idle, string Tail, int Silence, bool IsClosed)
 {
     public bool IsClosing => IsClosed || Tail.EndsWith(SilenceSpec.Close);
@@ -22,8 +25,8 @@ internal readonly record struct SilenceState(RequestStage Stage, int Age, int Fe
 }
 
 /// <summary>
-/// The fence with silence in the log, and with a log that may be full (kernel/docs/design.md#silence-in-the-log). Clocks are exact here.
-/// <see cref="FenceSpec"/> covers their drift.
+/// A model that shows that a session still outlives its client's lease when leaders record the client's idle time in the log, even if the
+/// log is temporarily full (kernel/docs/design.md#silence-in-the-log). Clocks are exact here; <see cref="FenceSpec"/> covers clock drift.
 /// </summary>
 internal static class SilenceSpec
 {

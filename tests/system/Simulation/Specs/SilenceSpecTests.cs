@@ -27,7 +27,10 @@ public class SilenceSpecTests(ITestOutputHelper output)
         Assert.Equal(report.Transitions, report.ConformedTransitions);
     }
 
-    /// <summary>The leader's <see cref="Touches"/> and <see cref="Expiry"/>, and the client's <see cref="SessionTimers"/>.</summary>
+    /// <summary>
+    /// A test harness that runs the production code for comparison with the model: the leader's <see cref="Touches"/> and
+    /// <see cref="Expiry"/>, and the client's <see cref="SessionTimers"/>.
+    /// </summary>
     private sealed class Shipped : IProposer
     {
         private readonly SessionTimers _client = new(drift: 0);
@@ -66,7 +69,10 @@ public class SilenceSpecTests(ITestOutputHelper output)
 
         public void Propose(in Command command) => Assert.Fail("a ping proposes nothing");
 
-        /// <summary>Performs a transition of the model. Returns the difference afterwards, or null.</summary>
+        /// <summary>
+        /// Applies the given model transition to the production code. Returns a description of how the two then differ, or null if they
+        /// agree.
+        /// </summary>
         public string? Follow(Transition<SilenceState> transition)
         {
             Take(transition.Action);

@@ -1,13 +1,15 @@
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>A minimal queue of sequential znodes. The zxid of a create equals the assigned number.</summary>
+/// <summary>
+/// A minimal in-memory stand-in for the sequential znodes of a lock queue. A znode's sequence number also serves as its creation zxid.
+/// </summary>
 internal sealed class SmallQueue
 {
     private readonly SortedDictionary<int, (string Name, long Owner)> _znodes = [];
     private int _last;
     private long _lastSession;
 
-    /// <summary>The names in the order of their numbers.</summary>
+    /// <summary>The znode names, ordered by sequence number.</summary>
     public IEnumerable<string> Names => _znodes.Values.Select(static znode => znode.Name);
 
     public event Action<string>? Removed;

@@ -6,7 +6,10 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>A shipped contender with its own session. A <see cref="SmallQueue"/> answers its requests at once.</summary>
+/// <summary>
+/// A test harness that runs one production <c>Contender</c> with its own session, and answers its requests immediately from a
+/// <see cref="SmallQueue"/>.
+/// </summary>
 internal sealed class SpecContender
 {
     private const string Path = "/q";
@@ -45,7 +48,10 @@ internal sealed class SpecContender
 
     public void Leave(Instant now) => Step(Input(now, RecipeInputKind.Release));
 
-    /// <summary>Handles deadlines, events and replies until none is left. Without a connection, only deadlines.</summary>
+    /// <summary>
+    /// Lets the contender process its due deadlines, watch events and replies until none is left. While <paramref name="isLinked"/> is
+    /// false, it is disconnected and receives no watch events or replies.
+    /// </summary>
     public void Run(Instant now, bool isLinked = true)
     {
         if (!_hasBegun || _contender.DueAt(FenceAt) <= now)

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Simulation.Specs;
 
-/// <summary>Runs of complete servers in the simulator must be behaviours of the Murphi models.</summary>
+/// <summary>Tests that the Murphi models allow every step that real servers take in a simulator run.</summary>
 [Slow]
 public class TraceTests
 {
@@ -18,7 +18,8 @@ public class TraceTests
         at 11s kill leader for 1s
         """;
 
-    // Rot flips a random bit. The target is lost only if it hits the journal and both slots of the tail mark.
+    // Each rot fault flips one random bit. The repair target is lost only if the journal and both slots of the tail mark are corrupt, so
+    // the faults are repeated many times.
     private static readonly string Repairs = $"""
         seed 3
         members 3
@@ -85,7 +86,10 @@ public class TraceTests
         return Murphi.AssertFails("not allowed: Receive", "fence", trace.Constants, Without(trace, "Touch("));
     }
 
-    /// <summary>Records a run, which must contain the steps that it was written for.</summary>
+    /// <summary>
+    /// Records the trace, and asserts that each <paramref name="expected"/> text occurs in it, so that the scenario really exercises those
+    /// steps.
+    /// </summary>
     private static T Record<T>(T trace, params string[] expected) where T : ModelTrace
     {
         trace.Record();

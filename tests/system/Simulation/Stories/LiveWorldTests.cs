@@ -4,7 +4,9 @@ using Quorate.Simulation.Live;
 
 namespace Quorate.Tests.Simulation.Stories;
 
-/// <summary>A world that gets its faults while it runs.</summary>
+/// <summary>
+/// Tests <c>LiveWorld</c>, a simulation into which faults are injected while it runs instead of being scheduled in advance.
+/// </summary>
 public sealed class LiveWorldTests
 {
     private const int Client = 3;
@@ -16,7 +18,8 @@ public sealed class LiveWorldTests
     [Fact]
     public void A_fault_that_would_coincide_with_another_event_is_replayed_in_the_same_order()
     {
-        // At 4 s a replay would begin the second kill before the first ends, and a live world after it.
+        // The first kill ends at 4 s. If the second kill also began at 4 s, a replay and the live run would order the two events
+        // differently, so the second kill must be moved to 4.001 s.
         var world = Start("client 1 workload=writer think=100ms\nat 3.5s kill 1 for 500ms");
         world.RunUntil(TimeSpan.FromMilliseconds(3999));
         world.Begin(Fault("kill 1 for 3600s"));
@@ -56,7 +59,7 @@ public sealed class LiveWorldTests
     [Fact]
     public void A_violation_stops_time_and_is_in_the_snapshot_and_in_the_replay()
     {
-        // Members whose clocks are far too fast end a session early.
+        // Provoke a violation: the members' clocks run far faster than the drift bound allows, so they expire the session early.
         var world = Start("client 1 workload=job session=4s think=100ms");
         world.Begin(Fault("rate 1,2,3 for 3600s 900000ppm"));
         world.Begin(Fault("cut c1 | others for 3600s"));

@@ -7,16 +7,23 @@ using Quorate.Simulation.Stories;
 namespace Quorate.Tests.Simulation.Stories;
 
 /// <summary>
-/// Plays the stories of <c>quorate play</c> without a browser. Their claims must hold however long the player waits between moves.
+/// Tests that play the interactive tutorials (stories) of <c>quorate play</c> without a browser. What a story tells the player must be true
+/// however long the player waits between moves.
 /// </summary>
 public sealed class StoryTests
 {
-    /// <summary>How many frames the player waits before each move, chosen to hit different phases of pings and lock turns.</summary>
+    /// <summary>
+    /// How many animation frames the player waits before each move. The values make the moves fall at different points in the ping interval
+    /// and in the lock rotation.
+    /// </summary>
     private static readonly int[] Hesitations = [0, 3, 7, 12, 16, 25];
 
     public static TheoryData<string> Names => [.. StoryCatalog.All.Select(static story => story.Name)];
 
-    /// <summary>Asserts that the text of "copy as scenario" runs without a violation, and with the digest that it states.</summary>
+    /// <summary>
+    /// Asserts that the given scenario, as exported by "copy as scenario", runs without a violation and produces the digest in its header
+    /// comment.
+    /// </summary>
     internal static void AssertReplays(string text)
     {
         var outcome = Outcome.Of(ScenarioText.Parse(text));
@@ -60,7 +67,9 @@ public sealed class StoryTests
     [Fact]
     public void A_frozen_job_is_replaced_after_its_session_timeout_and_a_killed_job_immediately()
     {
-        // The last ping is at most a third of the 5 s timeout old. A handover by the witness takes up to 30 messages of 63 ms.
+        // The bounds are in frames. A frozen job holds the lock until its session expires, 5 s after its last ping, which was at most a
+        // third of that timeout ago. A killed job's session is closed by the witness process, and that handover takes up to 30 messages of
+        // 63 ms each.
         foreach (var frames in Hesitations.Select(static hesitation => Play("leader", hesitation)))
         {
             Assert.InRange(WithoutHolder("freeze"), 33, 65);
@@ -91,7 +100,7 @@ public sealed class StoryTests
     {
         foreach (var frames in Hesitations.Select(hesitation => Play(name, hesitation)))
         {
-            // Replies can be on their way during the first frames.
+            // Skip the first five frames after each fault, because replies to earlier writes may still be in flight.
             Assert.Single(frames.Where(static frame => frame.SplitOff.Length > 0).Skip(5)
                 .DistinctBy(static frame => frame.World.Machines[^2].Confirmed));
             Assert.Single(frames
@@ -137,7 +146,10 @@ public sealed class StoryTests
     private static int Holders(Frame frame, string kind) =>
         frame.World.Machines.Count(machine => machine.Kind == kind && machine.Activity == Activity.Holding);
 
-    /// <summary>Makes all proposed moves, and returns all frames. No step may keep the player waiting for more than 15 s.</summary>
+    /// <summary>
+    /// Plays the named story by making every move that it suggests, and returns all frames. Fails if a step keeps the player waiting for
+    /// more than 15 s.
+    /// </summary>
     private static List<Frame> Play(string name, int hesitation)
     {
         var play = new Playthrough(StoryCatalog.Find(name));
