@@ -9,7 +9,7 @@ public sealed class ScenarioClaimTests
     private const string Small = "members 1\nclient 1\nwarm-up 1s\nstorm 1s\n";
 
     [Fact]
-    public async Task Each_scenario_fails_with_the_bugs_that_it_names()
+    public async Task Each_scenario_fails_with_every_planted_bug_in_its_fails_with_line()
     {
         var (code, output, errors) = await PlantedBugTests.Run("claims", "--jobs", "2");
         var holds = output.Split('\n').ToLookup(static line => line.Contains(" fails with ", StringComparison.Ordinal));

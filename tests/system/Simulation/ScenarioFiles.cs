@@ -32,7 +32,7 @@ public class ScenarioFiles
     }
 
     [Fact]
-    public void Every_incident_has_a_scenario_or_a_world_of_the_chaos_kit()
+    public void Every_numbered_incident_is_covered_by_a_scenario_file_or_a_chaos_test()
     {
         var numbers = Enumerable.Range(1, 75).Except(LeftOut);
         var worlds = typeof(IncidentTests).GetMethods().Where(static method => method.IsDefined(typeof(FactAttribute), false))
@@ -43,7 +43,7 @@ public class ScenarioFiles
     }
 
     [Fact]
-    public void The_first_comment_of_an_incident_names_the_service() =>
+    public void An_incident_scenario_starts_with_a_comment_that_identifies_the_incident() =>
         Assert.All(Incidents(), static name => Assert.StartsWith($"# {name[..4]}, ", Text(name), StringComparison.Ordinal));
 
     private static IEnumerable<string> Incidents() =>

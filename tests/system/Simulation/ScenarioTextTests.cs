@@ -69,7 +69,7 @@ public class ScenarioTextTests
         Assert.Equal(expectations, ScenarioText.Parse(ScenarioText.Print(new() { Expectations = expectations })).Expectations));
 
     [Fact]
-    public void Any_scenario_of_the_swarm_can_be_printed_and_parsed_and_runs_the_same_way() => Gen.ULong.Sample(static seed =>
+    public void Any_generated_scenario_survives_printing_and_parsing_unchanged() => Gen.ULong.Sample(static seed =>
     {
         var scenario = Swarm.Expand(seed);
         var text = ScenarioText.Print(scenario);
@@ -119,7 +119,7 @@ public class ScenarioTextTests
     }
 
     [Fact]
-    public void The_bugs_of_all_fails_with_lines_are_kept() => Assert.EndsWith(
+    public void Several_fails_with_lines_are_merged_into_one_list_of_bugs() => Assert.EndsWith(
         "\nfails-with A B C\n", ScenarioText.Print(ScenarioText.Parse("fails-with A B\nfails-with C")), StringComparison.Ordinal);
 
     [Fact]
@@ -130,11 +130,11 @@ public class ScenarioTextTests
     }
 
     [Fact]
-    public void A_fault_repeats_until_the_storm_ends() => Assert.Equal(
+    public void A_periodic_fault_repeats_until_the_storm_phase_ends() => Assert.Equal(
         4, Outcome.Of(ScenarioText.Parse("members 1\nstorm 4s\nat 3.5s pause 1 for 10ms every 1s")).Faults[FaultClass.Pause]);
 
     [Fact]
-    public void A_scenario_run_from_its_text_has_the_digest_of_the_seed()
+    public void A_printed_and_reparsed_scenario_runs_to_the_same_digest_as_the_original()
     {
         var scenario = WorldKinds.Ordinary.Expand(7, members: 1);
         Assert.Equal(Outcome.Of(scenario).Digest, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(scenario))).Digest);

@@ -33,7 +33,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Only_the_necessary_faults_are_left()
+    public void Shrinking_keeps_only_the_faults_that_the_failure_needs()
     {
         var scenario = Swarm.DrawPlain(12, members: 3) with { Storm = TimeSpan.FromSeconds(30) };
         scenario = scenario with { Faults = new SwarmFaults(scenario).Draw() };
@@ -49,7 +49,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Removing_clients_renumbers_the_remaining_ones_in_faults()
+    public void Shrinking_renumbers_the_clients_in_faults_after_removing_other_clients()
     {
         var scenario = WorldKinds.Ordinary.Expand(12, members: 3) with
         {
@@ -78,7 +78,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Members_are_removed_and_the_core_stays_an_intact_majority()
+    public void Shrinking_removes_members_and_keeps_the_core_a_majority_of_those_that_remain()
     {
         var scenario = WorldKinds.Named("hung-disk").Expand(38, members: 5);
         scenario = scenario with { Core = [new(3), new(4), new(5)], Observers = 2, Faults = [] };
@@ -140,7 +140,7 @@ public class ShrinkerTests
     [InlineData("member 2 is down after this error: The snapshot that is named is not there", true)]
     [InlineData("member 2 is down after this error: A segment of the journal is corrupt", false)]
     [InlineData("client 1 waits for a member to accept its session", false)]
-    public void Rest_violations_match_only_if_they_have_the_same_cause(string wait, bool isSame)
+    public void Two_failures_to_settle_match_only_if_they_have_the_same_cause(string wait, bool isSame)
     {
         var violation = Unrest("member 1 is down after this error: The snapshot that is named is not there");
         Assert.Equal(isSame, new ViolationMatcher(violation).Matches(Unrest(wait)));
@@ -149,7 +149,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void The_first_failing_candidate_is_taken_and_runs_are_counted()
+    public void Shrink_trials_return_the_first_failing_candidate_and_stop_at_the_run_limit()
     {
         var trials = new Trials(5);
         var scenarios = Enumerable.Range(1, 9).Select(static seed => new Scenario { Seed = (ulong)seed }).ToList();
@@ -160,7 +160,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Several_threads_find_the_same_candidate()
+    public void Parallel_shrink_trials_still_return_the_first_failing_candidate()
     {
         var scenarios = Enumerable.Range(1, 40).Select(static seed => new Scenario { Seed = (ulong)seed }).ToList();
         Assert.Equal((19, Broken), new Trials(100, jobs: 4).First(scenarios, static tried => tried.Seed >= 20 ? Broken : null));

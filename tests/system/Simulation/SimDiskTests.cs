@@ -23,7 +23,7 @@ public class SimDiskTests
 
     /// <summary>Compares the disk with a simple model: the possible values of each byte after a crash.</summary>
     [Fact]
-    public void After_a_crash_sectors_have_flushed_or_later_data() => Gen.Select(GenDeed.Array[1, 60], Gen.ULong)
+    public void After_a_crash_each_sector_holds_its_last_flushed_or_last_written_data() => Gen.Select(GenDeed.Array[1, 60], Gen.ULong)
         .Sample((operations, seed) =>
     {
         var bench = new DiskHarness(seed);
@@ -123,7 +123,7 @@ public class SimDiskTests
     }
 
     [Fact]
-    public void After_a_failed_flush_the_next_server_reads_only_what_the_disk_has()
+    public void After_a_failed_flush_a_restarted_server_reads_only_the_data_that_reached_the_disk()
     {
         var bench = new DiskHarness(6);
         bench.Write(File, 0, Filled(8_000, 1));

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Simulation;
 public sealed class StalePinTests
 {
     [Fact]
-    public async Task A_checker_that_loses_its_last_bug_fails_the_replay()
+    public async Task Replaying_planted_bugs_fails_if_a_checker_no_longer_catches_any_bug()
     {
         var (code, output, _) = await Replay("RepliesBeforeFlush HerdEffect growth 1 1");
         Assert.Equal(1, code);
@@ -17,7 +17,7 @@ public sealed class StalePinTests
     }
 
     [Fact]
-    public async Task A_bug_that_no_seed_reveals_fails_the_replay()
+    public async Task Replaying_planted_bugs_fails_if_no_seed_reveals_a_bug()
     {
         var (code, output, _) = await Replay("None HerdEffect growth 1 1");
         Assert.Equal(1, code);

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Simulation;
 public class StoppingTests
 {
     [Fact]
-    public void A_member_that_stops_does_not_wait_for_the_writes_of_others()
+    public void Continuous_cluster_writes_do_not_delay_the_graceful_shutdown_of_a_member()
     {
         // The clients keep the journal busy: whenever a flush completes, more entries are waiting. Shutdown must not wait for an idle
         // journal.

@@ -25,7 +25,7 @@ public sealed class SwarmLimitsTests
     ];
 
     [Fact]
-    public void Some_seed_lowers_each_limit()
+    public void Each_server_limit_is_lowered_by_at_least_one_generated_scenario()
     {
         var drawn = Enumerable.Range(1, 2000).Select(static seed => Swarm.Expand((ulong)seed).Limits).ToList();
         var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic);

@@ -56,7 +56,7 @@ public class SwarmTests
 
     [Theory]
     [InlineData(5, 1), InlineData(15, 3), InlineData(25, 5)]
-    public async Task A_new_process_runs_a_seed_the_same_way(int seed, int members)
+    public async Task A_seed_produces_the_same_digest_in_a_separate_process(int seed, int members)
     {
         var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
             "simulate", "--seed", seed.ToString(CultureInfo.InvariantCulture), "--members", members.ToString(CultureInfo.InvariantCulture));

@@ -33,7 +33,7 @@ public class TimeTests
         });
 
     [Fact]
-    public void When_returns_the_earliest_true_time_at_which_a_clock_reaches_an_instant() =>
+    public void DriftingClock_When_returns_the_earliest_true_time_at_which_the_clock_reaches_an_instant() =>
         Gen.Select(GenClock, Gen.Long[0, 100_000_000_000]).Sample(static (clock, ahead) =>
         {
             var instant = new Instant(clock.Read(TrueTime.Start).Instant.Ticks + ahead);
@@ -52,7 +52,7 @@ public class TimeTests
     }
 
     [Fact]
-    public void A_jump_changes_only_the_wall_clock()
+    public void A_clock_jump_changes_the_wall_clock_but_not_the_monotonic_clock()
     {
         var clock = new DriftingClock(Instant.Origin, new(5000), 0);
         clock.Jump(TrueTime.Start, TimeSpan.FromSeconds(-3));
@@ -74,7 +74,7 @@ public class TimeTests
     });
 
     [Fact]
-    public void Random_streams_depend_on_name_and_number()
+    public void Random_streams_of_one_seed_are_identical_only_if_they_have_the_same_name()
     {
         RandomStream Named(string name) => new(42, name);
         var (one, again, other) = (Named("link 1 2"), Named("link 1 2"), Named("link 2 1"));
@@ -97,7 +97,7 @@ public class TimeTests
     }
 
     [Fact]
-    public void An_idle_hour_costs_almost_nothing()
+    public void Simulating_an_idle_hour_takes_only_about_one_event_per_second()
     {
         var outcome = Outcome.Of(new Scenario { Members = 1, Storm = TimeSpan.FromHours(1), Calm = TimeSpan.FromSeconds(1) });
         Assert.InRange(outcome.Events, 3600, 3900);   // the world's periodic check adds one event per second

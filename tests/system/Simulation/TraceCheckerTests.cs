@@ -13,7 +13,7 @@ public class TraceCheckerTests
     private static readonly ServerId A = new(1), B = new(2);
 
     [Fact]
-    public void Two_leaders_of_one_term_are_found()
+    public void ElectionSafety_reports_two_leaders_in_one_term()
     {
         var checker = new ElectionSafety();
         checker.Became(A, Role.Leader, new(3), A);
@@ -26,7 +26,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void After_a_restart_a_member_may_have_forgotten_a_term_without_a_vote()
+    public void ElectionSafety_lets_a_restarted_member_forget_a_term_in_which_it_was_only_a_candidate()
     {
         var checker = new ElectionSafety();
         checker.Became(A, Role.Leader, new(2), A);
@@ -39,7 +39,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_member_that_returns_to_an_older_term_is_found_except_after_a_wipe()
+    public void ElectionSafety_reports_a_member_whose_term_decreases_unless_its_disk_was_wiped()
     {
         var checker = new ElectionSafety();
         checker.Became(A, Role.Follower, new(5), default);
@@ -53,7 +53,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void Members_that_apply_the_same_sequence_pass_also_after_restarts_and_snapshots()
+    public void LogAgreement_accepts_identical_logs_even_across_restarts_and_snapshots()
     {
         var checker = new LogAgreement();
         Walk(checker, A, 1, 6);
@@ -67,7 +67,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void Two_entries_at_one_index_are_found()
+    public void LogAgreement_reports_two_different_entries_committed_at_one_index()
     {
         var checker = new LogAgreement();
         Walk(checker, A, 1, 3);
@@ -77,7 +77,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_member_that_skips_or_repeats_a_committed_entry_is_found()
+    public void LogAgreement_reports_a_member_that_skips_or_repeats_a_committed_entry()
     {
         var skips = new LogAgreement();
         Walk(skips, A, 1, 2);
@@ -91,7 +91,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_term_that_decreases_along_the_log_is_found()
+    public void LogAgreement_reports_a_term_that_decreases_along_the_log()
     {
         var checker = new LogAgreement();
         checker.Committed(A, new(1), new(4), 1);
@@ -137,7 +137,7 @@ public class TraceCheckerTests
     [InlineData(0x1_0000_0005, 0x1_0000_0004, "Member 1 is at zxid 0x100000004 after 0x100000005 (entry 2).")]
     [InlineData(0x1_0000_0001, 0x1_0000_0003, "Member 1 went from zxid 0x100000001 to 0x100000003 by one entry (2).")]
     [InlineData(0x1_0000_0001, 0x2_0000_0001, "Member 1 went from zxid 0x100000001 to 0x200000001 by one entry (2).")]
-    public void Zxids_must_increase_by_one(long first, long second, string? finding)
+    public void ZxidOrder_reports_zxids_that_decrease_or_skip_a_value(long first, long second, string? finding)
     {
         var checker = new ZxidOrder();
         checker.Applied(A, Entry(1, first, 0));
@@ -158,7 +158,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_counter_that_reaches_its_limit_is_found()
+    public void ZxidOrder_reports_a_zxid_counter_that_reaches_its_limit_within_a_term()
     {
         var checker = new ZxidOrder(counterLimit: 16);
         checker.Applied(A, Entry(1, 0x1_0000_000E, 0));
@@ -169,7 +169,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void Time_that_decreases_along_the_log_is_found_except_after_a_snapshot()
+    public void ZxidOrder_reports_decreasing_entry_timestamps_except_right_after_a_snapshot()
     {
         var checker = new ZxidOrder();
         checker.Applied(A, Entry(1, 1, 0) with { Time = new(1000) });
@@ -182,7 +182,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_leader_that_commits_only_entries_of_older_terms_is_found()
+    public void CommitRule_reports_a_leader_that_commits_only_entries_of_older_terms()
     {
         var checker = new CommitRule();
         checker.Committed(A, new(1), new(1), 1);
@@ -202,7 +202,7 @@ public class TraceCheckerTests
     }
 
     [Fact]
-    public void A_session_opened_twice_for_one_proposal_is_found_and_a_skipped_copy_is_not()
+    public void OwnProposals_reports_a_proposal_applied_twice_but_accepts_a_duplicate_that_was_skipped()
     {
         var checker = new OwnProposals();
         checker.Applied(A, Opening(1, starts: 1, number: 1));

@@ -20,11 +20,11 @@ public class UnusualRequestTests
         Assert.Contains(Run(workload, lines).HistoryCheckers.History.Operations, operation => operation.Answer?.Error == error);
 
     [Fact]
-    public void WingGong_checks_every_subtree_of_the_registers_workload() =>
+    public void The_linearizability_checker_covers_every_subtree_of_the_registers_workload() =>
         Assert.Equal((2, 0), Run("registers", "at 3s kill leader for 1s").ActiveCheckers.OfType<WingGong>().Single().Count);
 
     [Fact]
-    public void A_znode_that_differs_from_the_model_is_found_without_a_read()
+    public void FinalTree_reports_a_znode_that_differs_from_the_model_even_if_no_client_reads_it()
     {
         var world = Run("registers", "");
         var tree = world.Leader!.Server!.Machine.Tree;

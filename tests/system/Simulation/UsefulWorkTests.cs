@@ -10,7 +10,7 @@ namespace Quorate.Tests.Simulation;
 public sealed class UsefulWorkTests
 {
     [Fact]
-    public void A_lull_begins_when_the_earlier_faults_have_ended_and_postpones_the_later_ones()
+    public void A_fault_free_lull_starts_after_the_earlier_faults_end_and_postpones_the_later_faults()
     {
         var scenario = ScenarioText.Parse("""
             settings electionTimeout=500ms
@@ -32,7 +32,7 @@ public sealed class UsefulWorkTests
     }
 
     [Fact]
-    public void Writes_count_only_if_they_succeed_in_the_storm()
+    public void Writes_count_as_useful_work_only_if_they_succeed_during_the_fault_phase()
     {
         Assert.Equal(new(Writes: 0, IsStalled: true, Acquisitions: null, HasCompacted: false), WorkOf("client 1 workload=batcher"));
         var steady = WorkOf("client 1 workload=writer think=100ms");
@@ -41,7 +41,7 @@ public sealed class UsefulWorkTests
     }
 
     [Fact]
-    public void A_run_is_stalled_if_its_writes_end_in_the_first_half()
+    public void A_run_counts_as_stalled_if_writes_stop_in_the_first_half_of_the_fault_phase()
     {
         var work = WorkOf("client 1 workload=writer think=100ms\nat 3s pause 1 for 3s");
         Assert.InRange(work.Writes, 9, 11);
@@ -49,7 +49,7 @@ public sealed class UsefulWorkTests
     }
 
     [Fact]
-    public void Locks_count_only_if_they_are_acquired_in_the_storm()
+    public void Lock_acquisitions_count_as_useful_work_only_during_the_fault_phase()
     {
         Assert.Equal(0, WorkOf("client 1 workload=job").Acquisitions);
         Assert.True(WorkOf("client 1 workload=turns").Acquisitions > 0);
@@ -57,7 +57,7 @@ public sealed class UsefulWorkTests
 
     [Theory, Slow]
     [InlineData(16, 6000, true), InlineData(16_384, 300, true), InlineData(500, 64, false)]
-    public void A_filler_causes_compaction_if_it_has_enough_data(int bytes, int znodes, bool compacts) =>
+    public void The_filler_workload_triggers_compaction_if_it_writes_enough_data(int bytes, int znodes, bool compacts) =>
         Assert.Equal(compacts, WorkOf($"client 1 workload=filler bytes={bytes} names={znodes} think=5ms operations=800").HasCompacted);
 
     private static UsefulWork WorkOf(string lines)

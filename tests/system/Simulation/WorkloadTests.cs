@@ -71,7 +71,7 @@ public class WorkloadTests
     }
 
     [Fact]
-    public void A_client_whose_computer_crashes_continues_afterwards()
+    public void A_client_finishes_its_workload_in_a_new_session_after_its_machine_crashes()
     {
         Fault crash = new()
         {
@@ -90,7 +90,7 @@ public class WorkloadTests
     }
 
     [Fact]
-    public void Sleeping_clients_watch_everything_that_they_read_and_get_events()
+    public void The_sleepers_workload_sets_a_watch_with_every_read_and_receives_watch_events()
     {
         var world = Odd("sleepers", "mixed");
         var asked =

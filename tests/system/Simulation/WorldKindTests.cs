@@ -18,17 +18,17 @@ public sealed partial class WorldKindTests
     }
 
     [Fact]
-    public void Each_of_eight_shards_draws_every_world()
+    public void When_seeds_are_split_into_eight_shards_each_shard_covers_every_world()
     {
         for (ulong shard = 0; shard < 8; shard++)
             AssertEveryWorldIsDrawn(Seeds(100_000).Where(seed => seed % 8 == shard));
     }
 
     [Fact]
-    public void The_seeds_that_run_twice_draw_every_world() => AssertEveryWorldIsDrawn(Seeds(200_000).Where(Swarm.RunsTwice));
+    public void The_seeds_checked_for_determinism_cover_every_world() => AssertEveryWorldIsDrawn(Seeds(200_000).Where(Swarm.RunsTwice));
 
     [Fact]
-    public void Every_world_runs_with_an_audit_log_and_with_a_long_calm() => Assert.All(WorldKinds.All, static world =>
+    public void Every_world_generates_scenarios_with_an_audit_log_or_a_long_calm_phase() => Assert.All(WorldKinds.All, static world =>
     {
         var scenarios = Seeds(200).Select(seed => world.Expand(seed));
         Assert.Contains(scenarios, static it => it is { HasAuditLog: true, HasLongCalm: false });
@@ -36,7 +36,7 @@ public sealed partial class WorldKindTests
     });
 
     [Fact]
-    public void Each_of_eight_shards_draws_each_rare_choice()
+    public void When_seeds_are_split_into_eight_shards_each_shard_covers_every_rare_scenario_option()
     {
         for (ulong shard = 0; shard < 8; shard++)
         {
@@ -50,7 +50,7 @@ public sealed partial class WorldKindTests
     }
 
     [Fact]
-    public void A_world_is_valid_with_each_number_of_members_that_it_allows() => Assert.Empty(
+    public void Every_world_generates_valid_scenarios_for_each_cluster_size_that_it_supports() => Assert.Empty(
         from world in WorldKinds.All
         from members in (int?[])[null, 1, 2, 3, 5, Scenario.MembersMax]
         where world.Allows(members)
@@ -60,7 +60,7 @@ public sealed partial class WorldKindTests
         select $"{world}, seed {seed}, {members} members: {problem}");
 
     [Fact]
-    public void A_named_world_gets_a_number_of_members_that_it_allows() => Assert.All(Seeds(40), static seed =>
+    public void A_world_selected_by_name_picks_a_cluster_size_that_it_supports() => Assert.All(Seeds(40), static seed =>
     {
         Assert.Equal(1, WorldKinds.Named("growth").Expand(seed).Members);
         Assert.InRange(WorldKinds.Named("hung-disk").Expand(seed).Members, 3, 5);

@@ -20,7 +20,7 @@ public class ElectionSpecTests(ITestOutputHelper output)
     [InlineData("a resource that ignores tokens", ElectionSpec.OlderAfterNewer)]
     [InlineData("the other client does not wait", ElectionSpec.TwoAct)]
     [InlineData("the other client ignores the session of a crashed one", ElectionSpec.InOrder)]
-    public void Every_fault_is_found(string fault, string by)
+    public void Each_bug_injected_into_the_election_model_violates_the_expected_property(string fault, string by)
     {
         var report = ElectionSpec.Make().Faults();
         Assert.Empty(report.Uncaught);
@@ -32,7 +32,7 @@ public class ElectionSpecTests(ITestOutputHelper output)
     /// Compares the model with two instances of the production election code, which share a simplified in-memory znode queue.
     /// </summary>
     [Fact]
-    public void The_shipped_contenders_agree_with_the_model_in_every_transition()
+    public void The_production_election_code_agrees_with_the_model_in_every_transition()
     {
         var report = ElectionSpec.Make().ConformExhaustive(
             static () => new ShippedElection(), static (shipped, transition) => shipped.Follow(transition), output.WriteLine);

@@ -9,7 +9,7 @@ namespace Quorate.Tests.Simulation.Specs;
 public class FenceSpecTests(ITestOutputHelper output)
 {
     [Fact]
-    public void No_session_is_closed_before_its_clients_fence()
+    public void No_session_expires_before_its_clients_lease_ends()
     {
         var report = FenceSpec.Make().Exhaustive(output.WriteLine);
         Assert.True(report.Closed);
@@ -17,7 +17,7 @@ public class FenceSpecTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Every_fault_is_found()
+    public void Each_bug_injected_into_the_fence_model_lets_a_session_expire_during_its_lease()
     {
         var report = FenceSpec.Make().Faults(output.WriteLine);
         Assert.Empty(report.Uncaught);
@@ -27,7 +27,7 @@ public class FenceSpecTests(ITestOutputHelper output)
 
     /// <summary>Compares the client's <see cref="SessionTimers"/> and the leader's <see cref="Expiry"/> with the model.</summary>
     [Fact]
-    public void The_shipped_heartbeat_and_expiry_agree_with_the_model_in_every_transition()
+    public void The_production_session_timers_and_expiry_agree_with_the_model_in_every_transition()
     {
         var report = FenceSpec.Make()
             .ConformExhaustive(static () => new Shipped(), static (shipped, transition) => shipped.Follow(transition), output.WriteLine);

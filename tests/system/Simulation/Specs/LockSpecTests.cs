@@ -19,7 +19,7 @@ public class LockSpecTests(ITestOutputHelper output)
     [InlineData("a writer ignores readers ahead of it", LockSpec.Excludes)]
     [InlineData("a client keeps the lock after its znode was deleted", LockSpec.Excludes)]
     [InlineData("no client is notified when the lock is free", LockSpec.Moves)]
-    public void Every_fault_is_found(string fault, string by)
+    public void Each_bug_injected_into_the_lock_model_violates_the_expected_property(string fault, string by)
     {
         var report = LockSpec.Make().Faults();
         Assert.Empty(report.Uncaught);
@@ -30,7 +30,7 @@ public class LockSpecTests(ITestOutputHelper output)
     [Theory]
     [InlineData(LeaseLayout.Curator)]
     [InlineData(LeaseLayout.Kazoo)]
-    public void The_shipped_contenders_agree_with_the_model_in_every_transition(LeaseLayout layout)
+    public void The_production_lock_code_agrees_with_the_model_in_every_transition(LeaseLayout layout)
     {
         var report = LockSpec.Make().ConformExhaustive(
             () => new Shipped(layout), static (shipped, transition) => shipped.Follow(transition), output.WriteLine);

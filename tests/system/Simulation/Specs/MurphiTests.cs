@@ -16,7 +16,7 @@ public class MurphiTests
     [InlineData("consensus", "Entries=2 Writes=1 Corruptions=1")]
     [InlineData("consensus", "Entries=2 Writes=1 LostTargets=1")]
     [InlineData("fence", "Timeout=6")]
-    public Task The_properties_hold(string model, string world) => Murphi.AssertHolds(model, world);
+    public Task Model_checking_finds_no_safety_violation_in_small_models(string model, string world) => Murphi.AssertHolds(model, world);
 
     /// <summary>Each consensus case takes two seconds to compile its verifier, so some cases run only on request.</summary>
     [Theory]

@@ -9,7 +9,7 @@ namespace Quorate.Tests.Simulation.Specs;
 public class SilenceSpecTests(ITestOutputHelper output)
 {
     [Fact]
-    public void Every_fault_is_found()
+    public void Each_bug_injected_into_the_silence_model_lets_a_session_expire_during_its_lease()
     {
         var report = SilenceSpec.Make().Faults(output.WriteLine);
         Assert.Empty(report.Uncaught);
@@ -18,7 +18,7 @@ public class SilenceSpecTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_shipped_touches_and_timers_agree_with_the_model_in_every_transition()
+    public void The_production_ping_handling_and_session_timers_agree_with_the_model_in_every_transition()
     {
         var report = SilenceSpec.Make()
             .ConformExhaustive(static () => new Shipped(), static (shipped, transition) => shipped.Follow(transition), output.WriteLine);

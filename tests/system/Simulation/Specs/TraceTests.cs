@@ -66,21 +66,21 @@ public class TraceTests
     }
 
     [Fact]
-    public Task The_fence_model_allows_a_run()
+    public Task The_fence_model_allows_a_run_with_client_pauses_leader_changes_and_session_expiry()
     {
         var trace = Record(new FenceTrace(Silences), "Receive(", "LogSilence(", "Elect(", "Expire(", "isClosed");
         return Murphi.AssertHolds("fence", trace.Constants, trace.Steps);
     }
 
     [Fact(Explicit = true)]
-    public Task A_run_without_its_acknowledgements_is_rejected()
+    public Task The_consensus_model_rejects_a_trace_with_the_follower_acknowledgements_removed()
     {
         var trace = Record(new ConsensusTrace(Changes));
         return Murphi.AssertFails("not allowed: Commit", "consensus", trace.Constants, Without(trace, "Accept(", "InForce(").Take(20));
     }
 
     [Fact]
-    public Task A_run_without_its_touches_is_rejected()
+    public Task The_fence_model_rejects_a_trace_with_the_session_timer_resets_removed()
     {
         var trace = Record(new FenceTrace(Silences));
         return Murphi.AssertFails("not allowed: Receive", "fence", trace.Constants, Without(trace, "Touch("));

@@ -16,7 +16,7 @@ public sealed class LiveWorldTests
     private static Fault Fault(string text) => FaultText.Parse($"at 0s {text}".Split(' '));
 
     [Fact]
-    public void A_fault_that_would_coincide_with_another_event_is_replayed_in_the_same_order()
+    public void An_injected_fault_is_delayed_past_a_simultaneous_event_so_that_a_replay_is_identical()
     {
         // The first kill ends at 4 s. If the second kill also began at 4 s, a replay and the live run would order the two events
         // differently, so the second kill must be moved to 4.001 s.
@@ -33,7 +33,7 @@ public sealed class LiveWorldTests
     }
 
     [Fact]
-    public void A_snapshot_predicts_the_lease_and_session_expiry_of_an_isolated_holder()
+    public void A_world_snapshot_predicts_when_an_isolated_lock_holders_lease_and_session_expire()
     {
         var world = Start("client 1 workload=job session=4s think=100ms");
         world.Begin(Fault("cut c1 | others for 3600s"));
@@ -57,7 +57,7 @@ public sealed class LiveWorldTests
     }
 
     [Fact]
-    public void A_violation_stops_time_and_is_in_the_snapshot_and_in_the_replay()
+    public void A_violation_halts_a_live_world_appears_in_its_snapshot_and_recurs_on_replay()
     {
         // Provoke a violation: the members' clocks run far faster than the drift bound allows, so they expire the session early.
         var world = Start("client 1 workload=job session=4s think=100ms");

@@ -96,7 +96,7 @@ public sealed class StoryTests
     [Theory]
     [InlineData("registry")]
     [InlineData("registry5")]
-    public void Writes_are_confirmed_only_by_a_majority_and_none_is_lost(string name)
+    public void In_the_registry_stories_writes_succeed_only_with_a_majority_and_none_is_lost(string name)
     {
         foreach (var frames in Hesitations.Select(hesitation => Play(name, hesitation)))
         {
@@ -139,7 +139,7 @@ public sealed class StoryTests
     [InlineData("kill-7", "Use 0 to 6")]
     [InlineData("kill--1", "not a whole number")]
     [InlineData("burn-1", "'burn' is not a move")]
-    public void An_invalid_move_is_refused(string move, string message) => Assert.Contains(
+    public void A_story_rejects_an_invalid_move_with_a_specific_message(string move, string message) => Assert.Contains(
         message, Assert.Throws<FormatException>(() => new Playthrough(StoryCatalog.Find("turns")).Advance(move)).Message,
         StringComparison.Ordinal);
 
