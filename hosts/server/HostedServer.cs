@@ -3,8 +3,8 @@ using Microsoft.Extensions.Hosting;
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// The server as a hosted service of an application. It starts before the application's other services and stops after them, since they may
-/// be its clients.
+/// Adapts the server to the generic host's lifecycle. The server starts before the application's other services and stops after them, since
+/// they may be its clients.
 /// </summary>
 internal sealed class HostedServer(QuorateServer server) : IHostedLifecycleService
 {

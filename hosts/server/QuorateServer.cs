@@ -4,9 +4,9 @@ namespace Quorate.Hosts.Embedded;
 
 /// <summary>Runs a TCP server as a hosted service that starts and stops with the application.</summary>
 /// <remarks>
-/// Startup throws <see cref="StartRefusedException"/> for errors that the operator can fix, and completes once the server accepts clients.
-/// A cluster member only has to finish recovery, because its peers may start later. If the server fails after startup, it stops the
-/// application and reports the reason in <see cref="Failure"/>.
+/// Startup throws <see cref="StartRefusedException"/> for errors that the operator can fix. For a standalone server, startup completes once
+/// it accepts clients. A cluster member only recovers its data and does not wait for a quorum, because its peers may start later. If the
+/// server fails after startup, it stops the application and reports the reason in <see cref="Failure"/>.
 /// </remarks>
 public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetime application, ILogger<QuorateServer> log)
     : IHostedService, IDisposable
@@ -49,7 +49,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>Whether a client port is not open, for example while a member waits for its host name to resolve.</summary>
     internal bool LacksClientPort => _listeners is null or { BoundClients: "" } or { BoundSecureClients: "" };
 
-    /// <summary>The HTTP ports, whose problems the server reports. Add them before the start.</summary>
+    /// <summary>The HTTP listeners whose problems the server includes in its status. They must be added before the server starts.</summary>
     internal List<RebindableListener> HttpListeners { get; } = [];
 
     /// <summary>Runs admin queries on the kernel thread; null before startup.</summary>
@@ -61,13 +61,13 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>Reloads certificates, secrets and user lists; null before startup.</summary>
     internal FileReloader? Files { get; private set; }
 
-    /// <summary>The problems that threaten its data.</summary>
+    /// <summary>Tracks storage problems that put this server's data at risk.</summary>
     internal StorageAlarm StorageAlarm { get; } = new(options.Settings.Id, log);
 
-    /// <summary>The position of the audit log.</summary>
+    /// <summary>Tracks how far the audit log has been written.</summary>
     internal AuditCursor Audit { get; } = new();
 
-    /// <summary>The latest leaders. Read them with <see cref="Queries"/>.</summary>
+    /// <summary>The history of recent leaders. The kernel thread updates it, so read it only through <see cref="Queries"/>.</summary>
     internal LeaderHistory Leaders { get; } = new();
 
     /// <summary>
@@ -107,7 +107,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)
             HostLog.Message(log, note.Level, note.Text);
-        await WaitForOwnMachine(cancellationToken);   // after locking the directory, so that commands see that the server is starting
+        // This wait can be long. Lock the data directory first, so that quorate commands can see that a server is starting.
+        await WaitForOwnMachine(cancellationToken);
         var poller = OperatingSystem.IsLinux() ? new SocketPoller() : null;
         _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, ProcessMemory.Available / 32), poller);
         _connectionLimiter = new(options.Limits.ConnectionsPerAddress, options.Limits.Connections);
@@ -183,7 +184,10 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _ = Watch(_kernel);
     }
 
-    /// <summary>Waits while DNS says that this machine is another member. Pods often reuse each other's IP addresses.</summary>
+    /// <summary>
+    /// Delays startup while DNS suggests that this machine belongs to a different member id. The mismatch can be temporary, because pods
+    /// often reuse each other's IP addresses. A permanent mismatch fails startup.
+    /// </summary>
     private async Task WaitForOwnMachine(CancellationToken cancellationToken)
     {
         for (var waits = false; ; waits = true)
@@ -256,7 +260,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>Passes an operator's request to the kernel.</summary>
     private void Request(OperatorRequest request, ReadOnlySpan<byte> bytes) => _mailbox!.PutUrgent(QueuedInput.Of(request, bytes));
 
-    /// <summary>Binds the ports of a member. Its log must have been read, since a reconfig may have changed the ports.</summary>
+    /// <summary>
+    /// Binds the server's ports. Call it only after the log has been recovered, because a reconfig in the log may have changed the ports.
+    /// </summary>
     private async Task TakePorts(BatchRunner runner, CancellationToken cancellationToken)
     {
         try
@@ -279,7 +285,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
     }
 
-    /// <summary>Waits until all client connections are closed, and so the last replies are sent, up to a timeout.</summary>
+    /// <summary>Gives the last replies time to be sent, by waiting until all client connections have closed or a timeout expires.</summary>
     private async Task WaitForReplies()
     {
         using var deadline = new CancellationTokenSource(RepliesTimeout);

@@ -13,7 +13,8 @@ public static class ServerHosting
     /// <exception cref="StartRefusedException">The configuration is invalid.</exception>
     public static IHostApplicationBuilder AddQuorateServer(this IHostApplicationBuilder builder)
     {
-        // An embedded server does not replace a ZooKeeper, so any JVM options in its environment are meant for other programs.
+        // Ignore JVM options in the environment. An embedded server is not a drop-in replacement for a ZooKeeper process, so they are meant
+        // for other programs.
         var variables = Environment.GetEnvironmentVariables();
         foreach (var name in JvmOptions.Variables)
             variables.Remove(name);
@@ -33,7 +34,8 @@ public static class ServerHosting
     /// <summary>Adds a server configured only from <paramref name="options"/>.</summary>
     public static IServiceCollection AddQuorateServer(this IServiceCollection services, ServerOptions options)
     {
-        // Services start in the order of the list, and stop in the reverse order.
+        // Insert the server at the front, so that it starts first and stops last. Hosted services start in registration order, and stop in
+        // reverse.
         if (!services.Any(static service => service.ServiceType == typeof(QuorateServer)))
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(
                 static provider => new HostedServer(provider.GetRequiredService<QuorateServer>())));

@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace Quorate.Hosts;
 
 /// <summary>
-/// A monotonic clock that includes the time for which the machine was suspended (kernel/docs/design/client.md#suspended-computers):
-/// CLOCK_BOOTTIME on Linux. The timestamps of .NET stop during a suspension, so a client would rely on an expired session after it. On
-/// systems without such a clock, <see cref="EmulatedBootClock"/> is used.
+/// A monotonic clock that keeps counting while the machine is suspended (kernel/docs/design/client.md#suspended-computers). .NET's
+/// timestamps stop during suspend, so a client that used them could rely on an expired session after resuming. This class reads
+/// CLOCK_BOOTTIME on Linux, and uses <see cref="EmulatedBootClock"/> elsewhere.
 /// </summary>
 /// <remarks>
-/// The server and the client need the same clock, but neither refers to the other, and the kernel reads no clocks. So this file is compiled
-/// into both hosts. No other code reads this clock.
+/// This file is compiled into both the server and the client. They need the same clock, but neither references the other, and the kernel
+/// that they share must not read clocks.
 /// </remarks>
 internal static partial class BootClock
 {
@@ -28,7 +28,8 @@ internal static partial class BootClock
         return (long)time.Seconds * NanosecondsPerSecond + time.Nanoseconds;
     }
 
-    // No SuppressGCTransition: with it the JIT loads libc when it optimizes a caller, and the caller fails on Windows.
+    // Do not add SuppressGCTransition. It makes the JIT load libc when it optimizes a calling method, so that method would fail on Windows
+    // even though it never makes the call there.
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
     private static partial int ReadClock(int clock, out TimeSpec time);
 

@@ -3,9 +3,11 @@ namespace Quorate.Hosts;
 /// <summary>
 /// Caches the result of a remote lookup, such as a DNS query. While the remote server is slow or down, the last result is used.
 /// </summary>
-/// <remarks>One query runs at a time. It continues when its caller gives up, so that the next caller has the answer.</remarks>
+/// <remarks>
+/// Only one query runs at a time. It keeps running if its caller stops waiting, so that the next caller can use its result.
+/// </remarks>
 /// <param name="query">Asks the server.</param>
-/// <param name="timeout">How long a caller waits for a new answer if there is an older one.</param>
+/// <param name="timeout">How long a caller waits for a fresh result before falling back to the cached one.</param>
 internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan timeout)
     where T : class
 {
@@ -14,10 +16,13 @@ internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan timeout)
     private long _askedAt;
     private volatile T? _answer;
 
-    /// <summary>The last answer; null if there never was one.</summary>
+    /// <summary>The result of the last successful query; null if none has succeeded.</summary>
     public T? Last => _answer;
 
-    /// <summary>Asks again if the last query has failed or is too old. Returns the latest query, and how long ago it began.</summary>
+    /// <summary>
+    /// Starts a new query if the last one failed, or completed and is older than <paramref name="ageMax"/>. Returns the latest query and
+    /// the time since it started.
+    /// </summary>
     public (Task<T> Query, TimeSpan Age) Refresh(TimeSpan ageMax)
     {
         lock (_gate)

@@ -3,19 +3,22 @@ using System.Diagnostics;
 namespace Quorate.Hosts;
 
 /// <summary>
-/// Emulates a clock that includes suspensions: the monotonic clock, advanced by each jump of the wall clock beyond it since the last
-/// reading (kernel/docs/design/client.md#suspended-computers).
+/// Emulates a clock that keeps counting while the machine is suspended (kernel/docs/design/client.md#suspended-computers). It follows the
+/// monotonic clock. When the wall clock has jumped ahead between two readings, the jump is added as time spent suspended.
 /// </summary>
 /// <remarks>
-/// If the wall clock is set forward, that counts as a suspension. A fence may then end too early, which is safe. If it is set back, that is
-/// ignored, so this clock never decreases. If it is set back during a suspension, that part of the suspension is missed, which cannot be
-/// detected with these two clocks.
+/// Setting the wall clock forward looks like a suspend. A client may then stop relying on its session too early, which is safe. Setting it
+/// back is ignored, so this clock never decreases. If the wall clock is set back during a suspend, that much of the suspended time is
+/// missed, and these two clocks cannot detect it.
 /// </remarks>
 /// <param name="monotonic">Returns nanoseconds; may stop during a suspension.</param>
 /// <param name="wall">Returns nanoseconds; continues during a suspension, and may be set.</param>
 internal sealed class EmulatedBootClock(Func<long> monotonic, Func<long> wall)
 {
-    /// <summary>The shortest difference that counts as a jump. Slewing and uneven readings are smaller, and suspensions longer.</summary>
+    /// <summary>
+    /// The smallest wall clock jump that is treated as a suspend (100 ms). Clock slewing and jitter between readings cause smaller
+    /// differences, and real suspends last longer.
+    /// </summary>
     public const long LeastNanoseconds = 100_000_000;
 
     private const long NanosecondsPerTick = 100;

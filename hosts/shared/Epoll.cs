@@ -4,7 +4,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Hosts;
 
-/// <summary>The epoll calls of Linux. Each watched descriptor has a token, which a wait returns when the descriptor is ready.</summary>
+/// <summary>
+/// Wraps Linux's epoll calls. Each descriptor is registered with an integer token, which identifies it in the events that <c>Wait</c>
+/// returns.
+/// </summary>
 /// <remarks>A negative result is a failure. Every call except <c>Wait</c> saves errno as the last P/Invoke error.</remarks>
 internal static partial class Epoll
 {
@@ -15,7 +18,7 @@ internal static partial class Epoll
     /// <summary>The length of an epoll_event in words of 32 bits. Only x86 has no padding between its flags and its data.</summary>
     public static readonly int EventLength = RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86 ? 3 : 4;
 
-    /// <summary>Creates an instance, and returns its descriptor.</summary>
+    /// <summary>Creates an epoll instance, and returns its file descriptor.</summary>
     public static int Create() => EpollCreate(CloseOnExec);
 
     /// <summary>Begins to watch whether a descriptor is readable.</summary>
@@ -26,7 +29,10 @@ internal static partial class Epoll
         return EpollControl(epoll, AddOperation, descriptor, [flags, token, token, token]);
     }
 
-    /// <summary>Watches a socket until it is readable or writable for the first time.</summary>
+    /// <summary>
+    /// Registers the given socket for a single notification (EPOLLONESHOT) that it is readable or writable, as <paramref name="mode"/>
+    /// selects.
+    /// </summary>
     /// <exception cref="ObjectDisposedException">The socket is closed.</exception>
     public static int AddOnce(SafeFileHandle epoll, SafeSocketHandle socket, int token, SelectMode mode)
     {
@@ -41,7 +47,9 @@ internal static partial class Epoll
     /// <summary>Stops watching a descriptor, which must still be open.</summary>
     public static int Delete(SafeFileHandle epoll, int descriptor) => EpollControl(epoll, DeleteOperation, descriptor, [0, 0, 0, 0]);
 
-    /// <summary>Waits for events, and returns their number. A signal makes the wait fail.</summary>
+    /// <summary>
+    /// Waits for events, and returns how many were written to <paramref name="events"/>. Returns -1 if a signal interrupts the wait.
+    /// </summary>
     public static int Wait(SafeFileHandle epoll, Span<int> events, int milliseconds) =>
         EpollWait(epoll, events, events.Length / EventLength, milliseconds);
 

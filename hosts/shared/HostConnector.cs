@@ -11,7 +11,8 @@ internal static class HostConnector
     public const string NoNameServer = "no name server responded";
 
     /// <summary>
-    /// How long to wait for DNS before using the cached result, and for a connection before also trying the next address.
+    /// This delay has two uses: how long to wait for DNS before falling back to cached addresses, and how long to wait for a connection
+    /// attempt before also trying the next address.
     /// </summary>
     public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
 
@@ -91,7 +92,8 @@ internal static class HostConnector
     {
         var lookup = Resolve(host, cancel);
         _ = lookup.ContinueWith(static lookup => lookup.Exception, TaskScheduler.Default);
-        // Completing the task needs the thread pool, so also poll Former, which the lookup thread updates directly.
+        // The lookup task cannot complete while the thread pool is starved. So also poll Former, the cache of last known addresses, which
+        // the dedicated lookup thread updates directly.
         while (Task.WaitAny([lookup], (int)AttemptDelay.TotalMilliseconds, cancel) < 0)
         {
             var hasNoAddress = Names[host].Last is [];
@@ -116,7 +118,8 @@ internal static class HostConnector
     }
 
     /// <summary>
-    /// Returns the addresses, the preferred family first. Each family is shuffled, because the addresses may belong to different servers.
+    /// Orders the addresses for connecting, starting with the address family of the resolver's first result. Addresses within a family are
+    /// shuffled to spread the load, because they may belong to different servers.
     /// </summary>
     private static IEnumerable<IPAddress> InOrder(IPAddress[] all) => all is [var preferred, ..]
         ? all.Shuffle().OrderBy(address => address.AddressFamily != preferred.AddressFamily)
@@ -130,11 +133,12 @@ internal static class HostConnector
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
         {
-            return [];   // cache the negative result, because the previous addresses may have been reassigned
+            // Return an empty result instead of throwing, so that it replaces the cached addresses. They may now belong to another host.
+            return [];
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.TryAgain)
         {
-            // The system's text is "Resource temporarily unavailable".
+            // Replace the operating system's message, "Resource temporarily unavailable", which does not mention DNS.
             throw new SocketException((int)SocketError.TryAgain, $"{NoNameServer} for {name}");
         }
     }

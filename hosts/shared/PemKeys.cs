@@ -20,7 +20,10 @@ internal static class PemKeys
         return MakeUsable(loaded);
     }
 
-    /// <summary>Returns a certificate whose key TLS can use. It takes the place of the given one, which may be disposed.</summary>
+    /// <summary>
+    /// Returns an equivalent certificate whose private key the operating system's TLS stack can use. Use only the result afterwards,
+    /// because this method may dispose <paramref name="loaded"/>.
+    /// </summary>
     public static X509Certificate2 MakeUsable(X509Certificate2 loaded)
     {
         if (!OperatingSystem.IsWindows())

@@ -12,7 +12,10 @@ internal static class TrustAnchors
     /// <summary>The minimum encoded sizes of 1024-bit RSA and DSA public keys, and of a 224-bit elliptic curve coordinate.</summary>
     private const int RsaKeyBytesMin = 138, DsaKeyBytesMin = 126, CoordinateBytesMin = 28;
 
-    /// <summary>Returns a built chain's errors and length, both up to its first trusted certificate.</summary>
+    /// <summary>
+    /// Walks the given chain from the leaf to the first trusted certificate, and returns the errors and the number of certificates in that
+    /// part.
+    /// </summary>
     /// <remarks>A chain without a trusted certificate has the fault UntrustedRoot.</remarks>
     public static (X509ChainStatusFlags Faults, int Length) Verify(X509Chain chain)
     {

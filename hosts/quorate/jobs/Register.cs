@@ -2,7 +2,7 @@ using System.Threading.Channels;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>quorate register: runs a program, and lists it as an instance of a service while it serves.</summary>
+/// <summary>quorate register: runs a program, and keeps it registered as a service instance so that clients can discover it.</summary>
 internal static class Register
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
@@ -85,7 +85,10 @@ internal static class Register
         }
     }
 
-    /// <summary>Publishes each state of the instance, and finally deregisters it. If the servers reject it, stops the program.</summary>
+    /// <summary>
+    /// Registers the service instance, publishes each change of its status, and finally deregisters it. If the servers reject the
+    /// registration, stops the program.
+    /// </summary>
     private static async Task KeepListed(
         ServiceRegistry registry, ChannelReader<ServiceInstance> wanted, Job job, CancellationToken withdrawn)
     {

@@ -1,41 +1,47 @@
 namespace Quorate.Cli.Jobs;
 
 /// <summary>
-/// Deduplicates signals. One kill command can reach the holder, its guard and their process group, but the program must receive the signal
-/// only once. This class has no clock and does no I/O.
+/// Deduplicates signals, so that the supervised program receives each only once. A single kill command can reach the holder (the process
+/// that owns the session), the guard (the process that supervises the program) and their process group. This class has no clock and does no
+/// I/O.
 /// </summary>
 internal sealed class SignalCopies
 {
     /// <summary>
-    /// How long a signal is held to detect duplicates. systemd and timeout(1) signal the holder first, and then the others.
+    /// How long forwarding a signal is delayed, so that its duplicates can arrive. systemd and timeout(1) signal the holder process first,
+    /// and the other processes just afterwards.
     /// </summary>
     public static readonly TimeSpan Wait = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The maximum gap between the holder's and the guard's reports of the same signal.</summary>
+    /// <summary>
+    /// If the holder and guard processes report the same signal within this time, the second report counts as a duplicate.
+    /// </summary>
     public static readonly TimeSpan CopyDelayMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// How long a group signal waits for a matching report from the holder or the guard. It can be generous, because a group signal rarely
-    /// goes unreported.
+    /// How long a signal to the whole process group is remembered, to match it with the same signal reported by the holder or guard
+    /// process. A long time is harmless, because such a report almost always arrives.
     /// </summary>
     public static readonly TimeSpan GroupDelayMax = TimeSpan.FromSeconds(5);
 
     private readonly Queue<(int Signal, TimeSpan At)> _waiting = new();
 
-    // Indexed by signal number. Lead is the holder's report count minus the guard's.
+    // These arrays are indexed by signal number. Lead is how many more times the holder process has reported the signal than the guard.
     private readonly (int Lead, TimeSpan Until)[] _unpaired = new (int, TimeSpan)[65];
     private readonly (int Count, TimeSpan At)[] _inGroup = new (int, TimeSpan)[65];
     private readonly TimeSpan[] _burstUntil = new TimeSpan[65], _guardUntil = new TimeSpan[65];
 
-    /// <summary>When <see cref="TakeDue"/> has the next signal.</summary>
+    /// <summary>The time at which the next queued signal becomes due, and <see cref="TakeDue"/> returns it.</summary>
     public TimeSpan NextAt => _waiting.TryPeek(out var first) ? first.At + Wait : Supervisor.Never;
 
-    /// <summary>Records a signal to the process group, or a burst of them.</summary>
+    /// <summary>
+    /// Records that the whole process group received the given signal. One call may stand for a burst of identical signals.
+    /// </summary>
     public void ReachedGroup(int signal, TimeSpan now) => _inGroup[signal] = (InGroup(signal, now) + 1, now);
 
     /// <summary>
-    /// Records a signal to the holder or the guard. Unless <paramref name="isPassed"/> is set, it is not queued for forwarding, and only
-    /// shows that the guard was reached.
+    /// Records that the holder or guard process received the given signal, and queues it for forwarding unless it is a duplicate. If
+    /// <paramref name="isPassed"/> is false, the signal is never queued, and only its arrival at the guard is recorded.
     /// </summary>
     public void Reached(int signal, bool isAtGuard, TimeSpan now, bool isPassed = true)
     {
@@ -51,13 +57,17 @@ internal sealed class SignalCopies
             _waiting.Enqueue((signal, now));
     }
 
-    /// <summary>Returns the signals that are due, in order. Each says whether it has reached the group and the guard.</summary>
+    /// <summary>
+    /// Dequeues the signals that are due for forwarding, in order. Each result also says whether the process group and the guard process
+    /// received that signal.
+    /// </summary>
     public IEnumerable<(int Signal, bool ToGroup, bool ToGuard)> TakeDue(TimeSpan now)
     {
         while (NextAt <= now)
         {
             var (signal, at) = _waiting.Dequeue();
-            // A burst is coalesced into one pending group signal, whereas the holder reports each signal separately.
+            // A burst of signals to the process group may be observed only once, whereas the holder process reports each one. So treat all
+            // reports until _burstUntil as having reached the group.
             if (InGroup(signal, at) > 0)
             {
                 _inGroup[signal].Count--;

@@ -1,11 +1,17 @@
 namespace Quorate.Cli.Jobs;
 
-/// <summary>Handles the holder's signals. They are forwarded while the program runs, and otherwise abort the command.</summary>
+/// <summary>
+/// Handles the signals sent to the holder, the process that owns the session. While the supervised program runs, they are forwarded to it.
+/// At other times they abort the command.
+/// </summary>
 internal sealed class SignalRelay : IDisposable
 {
     private const int WindowChanged = 28;
 
-    /// <summary>SIGHUP, INT, QUIT, USR1, USR2, ALRM, TERM, VTALRM, PROF, WINCH, IO, PWR, and the real-time signals above .NET's.</summary>
+    /// <summary>
+    /// The signals that are forwarded to the program: SIGHUP, INT, QUIT, USR1, USR2, ALRM, TERM, VTALRM, PROF, WINCH, IO, PWR, and the
+    /// real-time signals above those that .NET uses.
+    /// </summary>
     public static readonly int[] Passed = [1, 2, 3, 10, 12, 14, 15, 26, 27, WindowChanged, 29, 30, .. Enumerable.Range(36, 29)];
 
     private readonly Lock _gate = new();
@@ -16,20 +22,24 @@ internal sealed class SignalRelay : IDisposable
     public SignalRelay() => _registrations =
     [
         .. Passed.Select(signal => PosixSignalRegistration.Create((PosixSignal)signal, context => Take(context, signal))),
-        // On SIGCONT, .NET would reapply its terminal modes. That overwrites the program's, and stops a background process group.
+        // Suppress .NET's SIGCONT handler, which reapplies its terminal modes. That would overwrite the modes that the supervised program
+        // has set, and would suspend the process group if it is in the background.
         PosixSignalRegistration.Create((PosixSignal)UnixProcess.Continue, static context => context.Cancel = true),
     ];
 
-    /// <summary>What the guard blocks: the signals that are passed on, SIGCHLD, and those of job control.</summary>
+    /// <summary>The signal mask of the guard process: the forwarded signals, SIGCHLD, and the job control stop signals.</summary>
     public static ulong Blocked { get; } = UnixProcess.SetOf([.. Passed, UnixProcess.Child]) | JobControl.Stops;
 
-    /// <summary>Fires when a signal has asked the command to end. A running program decides by itself whether it obeys.</summary>
+    /// <summary>
+    /// Is canceled when a signal asks the command to exit. If the supervised program is running, the signal is forwarded, and the program
+    /// decides whether to exit.
+    /// </summary>
     public CancellationToken Interrupted => _interrupted.Token;
 
     /// <summary>The first signal that has asked the command to end; 0 if none has.</summary>
     public int Signal { get; private set; }
 
-    /// <summary>Forwards all later signals to a receiver. Null stops forwarding.</summary>
+    /// <summary>Forwards all later signals to <paramref name="receiver"/>. Null stops forwarding.</summary>
     public void PassTo(Action<int>? receiver)
     {
         lock (_gate)

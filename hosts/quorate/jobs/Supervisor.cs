@@ -6,10 +6,10 @@ internal enum JobAction
     /// <summary>Start the program.</summary>
     Start,
 
-    /// <summary>Send a signal to the program alone.</summary>
+    /// <summary>Forward a signal to the program's main process only.</summary>
     Pass,
 
-    /// <summary>Send a signal to the program's process group, when that differs from the holder's.</summary>
+    /// <summary>Forward a signal to the program's process group. Used when the program is not in the holder's process group.</summary>
     PassToGroup,
 
     /// <summary>Send SIGTERM to the tree: the program and all its descendants.</summary>
@@ -21,16 +21,16 @@ internal enum JobAction
     /// <summary>Tell the operator that the tree has survived SIGKILL.</summary>
     Warn,
 
-    /// <summary>List the instance as ready.</summary>
+    /// <summary>Publish the service instance as ready.</summary>
     List,
 
-    /// <summary>Mark the listed instance as not ready.</summary>
+    /// <summary>Mark the registered service instance as not ready.</summary>
     MarkNotReady,
 
-    /// <summary>Remove the instance for good.</summary>
+    /// <summary>Deregister the service instance permanently.</summary>
     Withdraw,
 
-    /// <summary>Tell the holder that the tree is gone, so that it may end its session.</summary>
+    /// <summary>Tell the holder process that the program and all its descendants have exited, so that it may close its session.</summary>
     Report,
 
     /// <summary>Close the session of a holder that has exited. This also deregisters its service instance.</summary>
@@ -38,19 +38,20 @@ internal enum JobAction
 }
 
 /// <summary>The grace periods for stopping a program.</summary>
-/// <param name="Grace">From SIGTERM to SIGKILL, when the supervisor ends the tree.</param>
-/// <param name="LeaseGrace">The same when the lease is about to end.</param>
-/// <param name="KillAfter">From a SIGTERM that was passed on to SIGKILL; <see cref="Supervisor.Never"/> for no limit.</param>
-/// <param name="Drain">From the removal of an instance until its program gets the signal to stop.</param>
+/// <param name="Grace">The time between SIGTERM and SIGKILL when the supervisor terminates the process tree.</param>
+/// <param name="LeaseGrace">The time between SIGTERM and SIGKILL when the lease is about to expire.</param>
+/// <param name="KillAfter">The time between a forwarded SIGTERM and SIGKILL; <see cref="Supervisor.Never"/> for no limit.</param>
+/// <param name="Drain">The time between deregistering a service instance and signalling its program to stop.</param>
 internal readonly record struct JobTimes(TimeSpan Grace, TimeSpan LeaseGrace, TimeSpan KillAfter, TimeSpan Drain)
 {
     /// <summary>The shortest session timeout that leaves time for <see cref="Supervisor.KillMargin"/>.</summary>
     public static readonly TimeSpan SessionTimeoutMin = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns the times for a program that runs under a lease.</summary>
+    /// <summary>Returns the grace periods for a program that must exit before its lease expires.</summary>
     /// <remarks>
-    /// With ZooKeeper servers, only half of a lease remains when the client asks to renew it. The grace period is capped to leave an eighth
-    /// of the timeout for the reply. Otherwise a healthy holder's program would be stopped.
+    /// With ZooKeeper servers, only half of a lease remains when the client asks to renew it. The grace period is capped so that the reply
+    /// has an eighth of the session timeout to arrive before SIGTERM is due. Without the cap, the program would be stopped even though its
+    /// session is healthy.
     /// </remarks>
     public static JobTimes UnderLease(TimeSpan sessionTimeout, TimeSpan? killAfter)
     {
@@ -61,8 +62,9 @@ internal readonly record struct JobTimes(TimeSpan Grace, TimeSpan LeaseGrace, Ti
 }
 
 /// <summary>
-/// The decisions about one run of a program: when to start, signal and kill it, when to list and withdraw its instance, and when its
-/// session may end. It has no clock and does no I/O. All instants are times since the boot of the computer.
+/// A state machine that supervises one run of a program. It decides when to start, signal and kill the program, when to register and
+/// deregister its service instance, and when the session may be closed. It has no clock and does no I/O. All instants are measured from
+/// system boot.
 /// </summary>
 /// <remarks>The host reports what it has observed, and then carries out what <see cref="Decide"/> returns.</remarks>
 internal sealed class Supervisor
@@ -75,19 +77,23 @@ internal sealed class Supervisor
     /// <summary>How long before the lease expires SIGKILL is sent, so that the OS has time to terminate all processes.</summary>
     public static readonly TimeSpan KillMargin = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>How long a tree may outlast SIGKILL before the operator is told.</summary>
+    /// <summary>How long the process tree may survive SIGKILL before the operator is warned.</summary>
     public static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest wait for the removal of an instance. A stop must not depend on the servers.</summary>
+    /// <summary>
+    /// The longest wait for a service instance to be deregistered, so that the program can be stopped even if the servers are unreachable.
+    /// </summary>
     public static readonly TimeSpan WithdrawalMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>How many time slices the host may need to kill a tree. On a busy machine, each incurs a scheduling delay.</summary>
+    /// <summary>How many CPU time slices killing the process tree may take. On a busy machine, each incurs a scheduling delay.</summary>
     private const int TurnsToKill = 16;
 
     /// <summary>How many times longer the SIGKILL pass may take than the SIGTERM pass, because exiting processes compete for CPU.</summary>
     private const int SearchesToKill = 4;
 
-    /// <summary>SIGKILL is repeated, because a process can fork while the host looks for processes.</summary>
+    /// <summary>
+    /// The interval at which SIGKILL is repeated. A child that is forked while the process tree is being scanned can escape one pass.
+    /// </summary>
     private static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly List<(int Signal, JobAction? Pass)> _signals = [];
@@ -97,13 +103,13 @@ internal sealed class Supervisor
     private bool _isStarted, _isHealthy, _isStopAsked, _mustEnd, _isTerminated, _isKilled, _isWarned, _isGone, _isReported;
     private bool _hasHolderEnded, _isClosed;
 
-    /// <summary>Whether the end of the lease stopped the program, or kept it from starting.</summary>
+    /// <summary>Whether the program was stopped, or never started, because its lease was lost or about to expire.</summary>
     public bool WasStopped { get; private set; }
 
-    /// <summary>When to call <see cref="Decide"/> again if nothing is observed before.</summary>
+    /// <summary>The time at which to call <see cref="Decide"/> again, unless an event occurs earlier.</summary>
     public TimeSpan NextAt { get; private set; } = Never;
 
-    /// <summary>Whether the holder and the tree have ended, so that nothing is left to decide.</summary>
+    /// <summary>Whether the holder process and the program's whole process tree have exited, so that nothing is left to decide.</summary>
     public bool IsFinished => _hasHolderEnded && _isGone;
 
     private TimeSpan TerminateAt => _isTerminated ? Never : _leaseEnd - KillMargin - _times.GetValueOrDefault().LeaseGrace;
@@ -118,7 +124,7 @@ internal sealed class Supervisor
     /// <summary>Records that the program may start.</summary>
     public void Begin(JobTimes times) => _times = times;
 
-    /// <summary>Records when the lease ends, unless it is extended.</summary>
+    /// <summary>Records the current expiry time of the lease. A later call can extend it.</summary>
     public void LeaseEnds(TimeSpan at) => _leaseEnd = at;
 
     /// <summary>Records the host's scheduling delay in a moving average, so that a single spike has little effect.</summary>
@@ -130,7 +136,10 @@ internal sealed class Supervisor
     /// <summary>Records how long the host took to find the processes of the tree, and to send them SIGTERM.</summary>
     public void Searched(TimeSpan time) => _search = time;
 
-    /// <summary>Records a signal to the holder, and how to pass it on: null if it has arrived at the program as well.</summary>
+    /// <summary>
+    /// Records that the holder process received a signal. <paramref name="pass"/> says how to forward it, and is null if the program has
+    /// already received the signal directly.
+    /// </summary>
     public void Signalled(int signal, JobAction? pass)
     {
         _signals.Add((signal, pass));
@@ -149,10 +158,15 @@ internal sealed class Supervisor
     /// <summary>Records that the program and all its descendants have ended.</summary>
     public void TreeEnded() => _mustEnd = _isGone = true;
 
-    /// <summary>Records that the process that owns the session has exited. A registered program is drained before it is stopped.</summary>
+    /// <summary>
+    /// Records that the process that owns the session has exited, so the program must stop. If the program is a registered service
+    /// instance, it is stopped only after the drain period.
+    /// </summary>
     public void HolderEnded() => (_hasHolderEnded, _isStopAsked, _mustEnd) = (true, true, _mustEnd || _listing is null);
 
-    /// <summary>Adopts the tree of a guard that has ended, to kill it at once.</summary>
+    /// <summary>
+    /// Takes over the program's process tree after the guard process that supervised it has died, and schedules an immediate SIGKILL.
+    /// </summary>
     public void Adopt() => (_isStarted, _mustEnd, _isTerminated, _killAt) = (true, true, true, TimeSpan.Zero);
 
     /// <summary>Returns whether a signal asks a program to stop. Others, such as SIGHUP, often mean something else.</summary>
@@ -181,7 +195,8 @@ internal sealed class Supervisor
         }
         else if (!_hasHolderEnded && First(ref _isReported))
             actions.Add((JobAction.Report, 0));
-        // A lock must be held until the process tree is gone, whereas a service instance must be deregistered first.
+        // Closing the session releases a lock, so it must wait until the process tree has exited. For a service instance, close the session
+        // immediately: that deregisters the instance, which must happen before its program stops.
         if (_hasHolderEnded && (_isGone || _listing is not null) && First(ref _isClosed))
             actions.Add((JobAction.Close, 0));
         return actions;
@@ -232,7 +247,7 @@ internal sealed class Supervisor
         NextAt = Min(NextAt, Min(TerminateAt, KillAt));
     }
 
-    /// <summary>Sets a flag, and returns whether it was clear.</summary>
+    /// <summary>Sets <paramref name="flag"/>, and returns true only if it was not already set.</summary>
     private static bool First(ref bool flag) => !flag && (flag = true);
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;

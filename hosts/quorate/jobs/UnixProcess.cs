@@ -4,8 +4,8 @@ namespace Quorate.Cli.Jobs;
 
 /// <summary>The system calls for starting, signalling and reaping processes that .NET lacks. Constants have their Linux values.</summary>
 /// <remarks>
-/// <c>Process.Start</c> searches other folders than the PATH, and changes the environment and the signals of the child. Arguments and
-/// variables are <i>raw</i> strings here, with one character for each byte, because they need not be UTF-8.
+/// <c>Process.Start</c> is unsuitable: it searches directories outside the PATH, and changes the child's environment and signal handling.
+/// Arguments and environment variables need not be UTF-8, so this class uses <i>raw</i> strings, with one character for each byte.
 /// </remarks>
 internal static unsafe partial class UnixProcess
 {
@@ -15,25 +15,29 @@ internal static unsafe partial class UnixProcess
     private const int NoSuchProcess = 3, NotExecutable = 8, NoAccess = 13, NotAFolder = 20;
 
     /// <summary>
-    /// The signals that the caller ignored, and children inherit as ignored. Excludes SIGCHLD: ignoring it discards exit codes.
+    /// The signals that were ignored when this process was launched, and that its children must ignore too. SIGCHLD is excluded, because
+    /// ignoring it discards the exit codes of child processes.
     /// </summary>
     private static readonly ulong Ignored = (Recorded("_QUORATE_CALLER_IGNORES") ?? 0) & ~SetOf(Child);
 
     /// <summary>The initial environment of this process as raw strings, without later changes.</summary>
     public static string[] Variables => ReadRaw("/proc/self/environ");
 
-    /// <summary>The signals that the caller has blocked.</summary>
+    /// <summary>The signals that were blocked when this process was launched.</summary>
     public static ulong CallerBlocks => Recorded("_QUORATE_CALLER_BLOCKS") ?? SignalsOf("thread-self", "SigBlk");
 
     /// <summary>Converts text to a raw string, with one character for each UTF-8 byte.</summary>
     public static string Raw(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Returns the raw form of the last arguments of this process, or of words that were typed into quorate shell.</summary>
+    /// <summary>
+    /// Converts <paramref name="words"/> to raw strings. If they are the last arguments of this process, their original bytes are read from
+    /// /proc. Other words, such as those typed into quorate shell, are encoded as UTF-8.
+    /// </summary>
     public static string[] RawArguments(string[] words) => Environment.GetCommandLineArgs().AsSpan().EndsWith(words)
         ? ReadRaw("/proc/self/cmdline")[^words.Length..]
         : Array.ConvertAll(words, Raw);
 
-    /// <summary>Returns a set of signals: bit 0 is signal 1.</summary>
+    /// <summary>Returns the given signals as a bit mask, in which bit 0 is signal 1.</summary>
     public static ulong SetOf(params int[] signals) => signals.Aggregate(0UL, static (set, signal) => set | 1UL << (signal - 1));
 
     /// <summary>Returns a set of signals from /proc/PROCESS/status, such as SigBlk; the empty set if the process has ended.</summary>
@@ -46,12 +50,12 @@ internal static unsafe partial class UnixProcess
     public static string ReadOrEmpty(string path) => DiskErrors.ReadOr("", () => Encoding.Latin1.GetString(File.ReadAllBytes(path)));
 
     /// <summary>Starts a program as execvp(3) does: from the PATH, and as a script of /bin/sh if it has no known format.</summary>
-    /// <param name="command">The program and its arguments, raw.</param>
-    /// <param name="variables">Its whole environment, raw.</param>
-    /// <param name="blocked">The signals that are blocked in it.</param>
+    /// <param name="command">The program and its arguments, as raw strings.</param>
+    /// <param name="variables">The program's whole environment, as raw strings.</param>
+    /// <param name="blocked">The program's initial signal mask.</param>
     /// <param name="inherited">Descriptors of this process, and their numbers in the program.</param>
     /// <param name="isApart">Whether to start it in a new session (setsid).</param>
-    /// <param name="reset">The signals that it does not ignore, even if the caller of this process did.</param>
+    /// <param name="reset">The signals to reset to their default action, even if this process inherited them as ignored.</param>
     /// <returns>The process id.</returns>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
     public static int Start(
@@ -130,17 +134,18 @@ internal static unsafe partial class UnixProcess
             return;
         using var terminal = new SafeFileHandle(Open("/dev/tty\0"u8, closeOnExec), ownsHandle: true);
         var former = Padded(0);
-        SetThreadMask(block, Padded(JobControl.Stops), former);   // or SIGTTOU would stop the group
+        // Block SIGTTOU, which would suspend a background process group that calls tcsetpgrp.
+        SetThreadMask(block, Padded(JobControl.Stops), former);
         SetForeground((int)terminal.DangerousGetHandle(), GroupOf(0));
         SetThreadMask(restore, former, null);
     }
 
-    /// <summary>Gives the calling thread the lowest nice value, if this process may.</summary>
+    /// <summary>Gives the calling thread the highest priority (nice -20), if this process has permission.</summary>
     public static void RaisePriority() => _ = SetPriority(0, 0, -20);
 
-    /// <summary>Reaps a child; -1 for any. Returns its id, 0 if none has ended yet, or -1 if there is none.</summary>
-    /// <param name="process">The child.</param>
-    /// <param name="wait">Whether to wait for its end.</param>
+    /// <summary>Reaps a child process. Returns its id, 0 if it is still running, or -1 if there is no such child.</summary>
+    /// <param name="process">The child's process id, or -1 for any child.</param>
+    /// <param name="wait">Whether to block until the child exits.</param>
     /// <param name="code">Its exit code, or 128 plus the number of the signal that killed it.</param>
     public static int Reap(int process, bool wait, out int code)
     {
@@ -149,7 +154,7 @@ internal static unsafe partial class UnixProcess
         return child;
     }
 
-    /// <summary>Waits for one of a set of signals that all threads block, and returns it.</summary>
+    /// <summary>Waits for one of the given signals, and returns its number. The signals must be blocked in all threads.</summary>
     public static int Await(ulong signals) => AwaitSignal(Padded(signals), out var signal) == 0 ? signal : Child;
 
     /// <summary>Terminates this process through a signal's default action. Returns if this is PID 1, which ignores such signals.</summary>
@@ -159,7 +164,9 @@ internal static unsafe partial class UnixProcess
         Signal(Environment.ProcessId, signal);
     }
 
-    /// <summary>Sends a signal to a process, if it exists and permissions allow. 0 means this process's group.</summary>
+    /// <summary>
+    /// Sends a signal to the given process, if it exists and permissions allow. Process id 0 means this process's whole group.
+    /// </summary>
     /// <returns>Whether the signal was sent.</returns>
     public static bool Signal(int process, int signal) => SendSignal(process, signal) == 0;
 
@@ -170,19 +177,30 @@ internal static unsafe partial class UnixProcess
     [LibraryImport("libc", EntryPoint = "getpgid")]
     public static partial int GroupOf(int process);
 
-    /// <summary>Moves a process into a group of its session, or with 0 into a new one. Returns 0 if that has worked.</summary>
+    /// <summary>
+    /// Moves the given process into a process group of the same session, or into a new group if <paramref name="group"/> is 0. Returns 0 on
+    /// success.
+    /// </summary>
     [LibraryImport("libc", EntryPoint = "setpgid")]
     public static partial int EnterGroup(int process, int group);
 
-    /// <summary>Leaves the process group and the terminal, unless this process leads a group already.</summary>
+    /// <summary>
+    /// Starts a new session, which detaches this process from its process group and terminal. Has no effect on a process group leader.
+    /// </summary>
     [LibraryImport("libc", EntryPoint = "setsid")]
     public static partial void EnterNewSession();
 
-    /// <summary>Returns a set of signals that caller_signals.c has recorded; null in a build without it.</summary>
+    /// <summary>
+    /// Returns the signal mask that caller_signals.c saved in the given environment variable at startup; null if the build does not include
+    /// that file.
+    /// </summary>
     private static ulong? Recorded(string variable) =>
         ulong.TryParse(Environment.GetEnvironmentVariable(variable), out var set) ? set : null;
 
-    /// <summary>Returns a sigset_t with these signals, or a struct sigaction with this handler.</summary>
+    /// <summary>
+    /// Returns a zero-padded buffer that starts with <paramref name="first"/>. It serves as a sigset_t if that value is a signal mask, or
+    /// as a struct sigaction if it is a handler.
+    /// </summary>
     private static ulong[] Padded(ulong first) => [first, .. new ulong[18]];
 
     private static string[] ReadRaw(string path) => Encoding.Latin1.GetString(File.ReadAllBytes(path)).Split('\0')[..^1];
@@ -196,7 +214,9 @@ internal static unsafe partial class UnixProcess
         var actions = stackalloc long[opaqueWords];
         InitAttributes(attributes);
         SetFlags(attributes, (short)(setDefaultsAndMask | (isApart ? setSession : 0)));
-        SetDefaults(attributes, Padded(SetOf(13, Child, 32, 33) & ~Ignored | reset));   // .NET ignores SIGPIPE, and posix_spawn 32 and 33
+        // Restore default actions in the child. It would otherwise ignore SIGPIPE (13) because of .NET, and signals 32 and 33 because of
+        // posix_spawn.
+        SetDefaults(attributes, Padded(SetOf(13, Child, 32, 33) & ~Ignored | reset));
         SetMask(attributes, Padded(blocked));
         InitActions(actions);
         foreach (var (own, number) in inherited)

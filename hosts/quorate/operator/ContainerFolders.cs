@@ -1,15 +1,21 @@
 namespace Quorate.Cli;
 
-/// <summary>The data folders that servers and importers have locked in this container.</summary>
-/// <remarks>A command run in the container shares the server's environment, but does not know its zoo.cfg or options.</remarks>
+/// <summary>Finds the data directories that running servers and importers have locked in this container.</summary>
+/// <remarks>
+/// A command run in the container does not know the server's zoo.cfg or options, so it looks for the server's open lock file.
+/// </remarks>
 internal static class ContainerFolders
 {
-    /// <summary>Returns the one data folder that is in use; null outside of the image, and if there are none or several.</summary>
+    /// <summary>
+    /// Returns the only data directory that is in use. Returns null if there are none or several, or if this process is not running in
+    /// Quorate's container image.
+    /// </summary>
     public static string? FindOnly()
     {
         if (!Package.Of(Environment.GetEnvironmentVariables()).IsImage)
             return null;
-        // With a shared PID namespace, other containers' processes are visible too, but their paths are not locked in this container.
+        // With a shared PID namespace, other containers' processes are visible too. IsLocked filters out their data directories, because
+        // those paths are not locked in this container.
         var locked = DiskErrors.ReadOr([], static () => Directory.GetDirectories("/proc"))
             .Where(SharesNetwork).Select(FindLockedFolder).OfType<string>().Distinct().Where(IsLocked).ToArray();
         return locked is [var only] ? only : null;
@@ -18,7 +24,8 @@ internal static class ContainerFolders
     private static bool SharesNetwork(string process) => TargetOf($"{process}/ns/net") == TargetOf("/proc/self/ns/net");
 
     /// <summary>
-    /// Returns the directory of a process's first open lock file. A server locks dataDir before dataLogDir, and before opening connections.
+    /// Returns the directory of the first lock file among the given process's descriptors. For a server this is dataDir, because it locks
+    /// dataDir before it locks dataLogDir or opens connections.
     /// </summary>
     private static string? FindLockedFolder(string process) => DiskErrors.ReadOr(null, () => Path.GetDirectoryName(
         Directory.EnumerateFileSystemEntries($"{process}/fd").Select(TargetOf).FirstOrDefault(IsLockFile)));

@@ -46,7 +46,8 @@ internal static class Leader
                 var nextRequest = TimeSpan.Zero;
                 for (var waited = TimeSpan.Zero; waited < Timeout; waited += LookEvery)
                 {
-                    // A leader ignores the request until its first entry is committed, and abandons a transfer that takes too long.
+                    // Repeat the request periodically: a new leader ignores it until the first entry of its term is committed, and a leader
+                    // abandons a transfer that takes too long.
                     if (waited >= nextRequest && status.Leader is not null)
                     {
                         await member.MoveLeadership(to, cancel);

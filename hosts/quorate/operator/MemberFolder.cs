@@ -3,20 +3,23 @@ namespace Quorate.Cli.Operating;
 /// <summary>Resolves the data directory of the server that a command targets.</summary>
 internal static class MemberFolder
 {
-    /// <summary>What the help says about a command without --dir.</summary>
+    /// <summary>The help text that explains which directory is used when --dir is omitted.</summary>
     public const string DefaultHelp =
         $"Default: the directory that quorate serve created here, or else the dataDir in {Installed}/{ConfigName}.";
 
     private const string ConfigName = "zoo.cfg", Installed = "/etc/quorate";
 
-    /// <summary>The command line of the quorate shell in which commands run; null outside of it.</summary>
+    /// <summary>The parsed command line of the enclosing quorate shell; null if the command is not running in that shell.</summary>
     public static ParseResult? Shell { get; set; }
 
-    /// <summary>Creates the option that names the server.</summary>
+    /// <summary>Creates the --dir option, which selects a server by its data directory or zoo.cfg.</summary>
     public static Option<string?> Option() =>
         new("--dir") { Description = $"The server's data directory or zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
 
-    /// <summary>Creates a hidden --server option, which only tells users who know it from the znode commands to use --dir.</summary>
+    /// <summary>
+    /// Creates a hidden --server option that always fails with a hint to use --dir. Users may try --server because the znode commands
+    /// accept it.
+    /// </summary>
     public static Option<string?> RefusedServer() => new("--server", "-s")
     {
         Hidden = true,
@@ -101,8 +104,8 @@ internal static class MemberFolder
     /// Like <see cref="Find"/>, but treats a non-configuration file as a backup. Ignores a zoo.cfg inside a directory, because the
     /// directory may be a copy whose zoo.cfg points to the original.
     /// </summary>
-    /// <param name="place">What the argument or the option names.</param>
-    /// <param name="isOption">Whether the place is from --dir. A file after --dir is a configuration, and never a backup.</param>
+    /// <param name="place">The path from the positional argument or from --dir.</param>
+    /// <param name="isOption">Whether the path is from --dir. A file after --dir is always a configuration file, never a backup.</param>
     public static (string Path, string? DataLogDir) FindData(string? place, bool isOption)
     {
         if (string.IsNullOrEmpty(place) || IsConfig(place) || (isOption && File.Exists(place)))
@@ -110,7 +113,7 @@ internal static class MemberFolder
         return (JournalLocation.NoJournalFolder(place), null);
     }
 
-    /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
+    /// <summary>Whether the given path looks like a configuration file rather than a backup, for commands that accept both.</summary>
     public static bool IsConfig(string path)
     {
         if (!File.Exists(path))

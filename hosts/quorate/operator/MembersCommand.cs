@@ -8,7 +8,10 @@ internal static class MembersCommand
 {
     private const int ChangeSeconds = 15, ReplaceSeconds = 600;
 
-    /// <summary>The warning for a server line without a client port. A shell cuts an unquoted line at its semicolon.</summary>
+    /// <summary>
+    /// The warning for a server line without a client port. It suggests quoting the line, because a shell treats the semicolon before the
+    /// client port as the end of the command.
+    /// </summary>
     private const string AddressesHidden = "That line has no client port, so /zookeeper/config no longer lists any client addresses. "
         + "To list them again, repeat the command with ;CLIENTPORT, and quote the line.";
 
@@ -89,9 +92,13 @@ internal static class MembersCommand
         }
     }
 
-    /// <summary>Reverts members' server lines after a change failed verification. Returns a description of the resulting list.</summary>
+    /// <summary>
+    /// Restores members' previous server lines after a change failed verification. Returns a message that tells the operator what the
+    /// member list now contains.
+    /// </summary>
     /// <remarks>
-    /// A new address can be tested only after the change. If a wrong one stayed, the next restart would isolate the member.
+    /// A member's new address can be tested only after the change. If a wrong address stayed in the member list, the next restart would
+    /// isolate that member.
     /// </remarks>
     private static async Task<string> RestoreLines(
         RunningMember member, ServerStatus before, ServerSpec[] joining, CancellationToken cancel)
@@ -140,7 +147,10 @@ internal static class MembersCommand
 
     private static bool HasClientPort(ServerSpec server) => server.Member.ClientAddress is not "";
 
-    /// <summary>Probes and examines the server at a line's address. Returns why it must not be added; null if it may be.</summary>
+    /// <summary>
+    /// Connects to the server that <paramref name="line"/> describes, and checks that it can join. Returns the reason why it must not be
+    /// added, or null if there is none.
+    /// </summary>
     private static async Task<ChangeObstacle?> FindObstacle(
         RunningMember member, ServerStatus status, ServerSpec line, CancellationToken cancel)
     {
@@ -165,7 +175,8 @@ internal static class MembersCommand
     }
 
     /// <summary>
-    /// Removes just-added members that fail the newcomer checks. With TLS, a server can be examined only once it is added.
+    /// Checks each newly added member, and removes those that should not have joined. This runs after the change because, with TLS, a
+    /// server cannot be examined until it is a member.
     /// </summary>
     /// <returns>The failed checks if the removal did not succeed; null if all members passed.</returns>
     /// <exception cref="ArgumentException">Members were removed again, so the command fails.</exception>
@@ -201,11 +212,14 @@ internal static class MembersCommand
         }
         catch (ArgumentException)
         {
-            return false;   // for example, if the undo would leave a single voter
+            return false;   // The leader rejected the undo, for example because it would leave a single voter.
         }
     }
 
-    /// <summary>Checks the members after the change, because only then does a running member open a new address.</summary>
+    /// <summary>
+    /// Verifies that the added or changed members are reachable and healthy. This must follow the reconfiguration, because only then does a
+    /// running member listen on its new address.
+    /// </summary>
     private static async Task<Attempt> Verify(RunningMember member, ServerStatus before, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await member.Status(cancel);
@@ -229,10 +243,13 @@ internal static class MembersCommand
         return Attempt.Done(joining.Select(server => DescribeAdded(server, before, status)).Concat(differences));
     }
 
-    /// <summary>Says what is left to do for a new member.</summary>
+    /// <summary>
+    /// Returns the success message for an added member, including the configuration changes that the operator still has to make.
+    /// </summary>
     private static string DescribeAdded(ServerSpec server, ServerStatus before, ServerStatus after)
     {
-        // If client ports are set by separate keys, a port in the server line would conflict with them, or open a plaintext port.
+        // If client ports are configured with clientPort or secureClientPort, omit the client port from the suggested server line. It could
+        // conflict with those keys, or open a plaintext port on a TLS-only server.
         var hasPortKeys = before.Self is { ClientAddress: "" } or { Host.Clients: null };
         var isOnlySecure = ChangeRules.Find(after, server.Member)?.Host is { Clients: null };
         var line = $"{LineOf(server)}";
@@ -319,7 +336,7 @@ internal static class MembersCommand
         };
     }
 
-    /// <summary>Returns a member whose disk may be replaced.</summary>
+    /// <summary>Returns the status of member <paramref name="id"/>, or throws if its disk cannot be replaced.</summary>
     private static MemberStatus Replaceable(ServerStatus status, int id, bool isAccepted)
     {
         const string Remedy =
@@ -348,7 +365,10 @@ internal static class MembersCommand
         return Attempt.Done([$"Member {id} has rejoined the cluster."]);
     }
 
-    /// <summary>Makes attempts until one is done or the time is over, and prints each new result. Returns the exit code.</summary>
+    /// <summary>
+    /// Retries <paramref name="attempt"/> until it succeeds or the timeout expires, and prints its progress whenever that changes. Returns
+    /// the exit code.
+    /// </summary>
     private static async Task<int> Repeat(Func<Task<Attempt>> attempt, int seconds, DataOutput output, CancellationToken cancel)
     {
         var waited = Stopwatch.StartNew();
@@ -379,7 +399,8 @@ internal static class MembersCommand
     {
         if (attempt.Obstacle is not { } obstacle)
             return attempt.Text;
-        // Omit the remedy at first. Most changes complete within seconds, and it would alarm the operator needlessly.
+        // At first, print the obstacle without the advice on how to fix it. Most changes complete within seconds, so the advice would alarm
+        // the operator needlessly.
         return waited.TotalSeconds < ChangeSeconds ? $"Waiting: {obstacle.Detail}" : $"Waiting: {obstacle}";
     }
 
@@ -450,10 +471,10 @@ internal static class MembersCommand
         return server;
     }
 
-    /// <summary>The result of an attempt to change the members.</summary>
+    /// <summary>The result of one attempt at a membership change.</summary>
     /// <param name="Text">What was done, or what the command waits for.</param>
     /// <param name="IsDone">Whether the command has succeeded.</param>
-    /// <param name="Obstacle">What is in the way; null if the command is done, or waits for a normal step.</param>
+    /// <param name="Obstacle">The problem that blocks the change; null if the change is complete or is progressing normally.</param>
     private sealed record Attempt(string Text, bool IsDone, ChangeObstacle? Obstacle)
     {
         public static Attempt Done(IEnumerable<string> lines) => new(string.Join('\n', lines), IsDone: true, Obstacle: null);

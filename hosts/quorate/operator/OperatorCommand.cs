@@ -1,21 +1,21 @@
 namespace Quorate.Cli.Operating;
 
-/// <summary>A command for the operator of a running server, through the socket in its data folder.</summary>
+/// <summary>Builds the administrative commands that talk to a running server through the control socket in its data directory.</summary>
 internal static class OperatorCommand
 {
-    /// <summary>The server answered, and something is wrong or was refused.</summary>
+    /// <summary>The exit code when the server responded, but there is a problem or the request was rejected.</summary>
     public const int Refused = 1;
 
-    /// <summary>No server answered.</summary>
+    /// <summary>The exit code when no server responded.</summary>
     private const int Unanswered = 2;
 
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Creates a command.</summary>
+    /// <summary>Creates an administrative command with the common --dir and --json options and error handling.</summary>
     /// <param name="name">The name.</param>
     /// <param name="description">The description. Its first sentence appears in the command list.</param>
     /// <param name="symbols">The arguments and options. If there is no argument, a positional alternative to --dir is added.</param>
-    /// <param name="run">The work. Returns the exit code.</param>
+    /// <param name="run">Executes the command against the running server, and returns the exit code.</param>
     public static Command Create(
         string name, string description, IReadOnlyList<Symbol> symbols,
         Func<RunningMember, ParseResult, DataOutput, CancellationToken, Task<int>> run)
@@ -53,6 +53,6 @@ internal static class OperatorCommand
         return command;
     }
 
-    /// <summary>Prints why the command did nothing. Returns the exit code.</summary>
+    /// <summary>Prints <paramref name="reason"/> as an error, and returns the exit code <c>Refused</c>.</summary>
     public static Task<int> Refuse(string reason) => Task.FromResult(CommandLines.Fail(reason, Refused));
 }

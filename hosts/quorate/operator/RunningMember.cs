@@ -2,9 +2,9 @@ using Quorate.Kernel.Scans;
 
 namespace Quorate.Cli;
 
-/// <summary>A running server on this machine, reached through the socket in its data folder.</summary>
-/// <param name="folder">The data folder.</param>
-/// <param name="waitMax">How long to wait for the server: until it answers, and until a backup is complete.</param>
+/// <summary>A client for the control socket in the data directory of a running server on this machine.</summary>
+/// <param name="folder">The server's data directory.</param>
+/// <param name="waitMax">The total time to wait for the server to accept a connection, complete a backup, or stop writes.</param>
 internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposable
 {
     private const int WaitSeconds = 60;
@@ -13,7 +13,10 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>A scan yields to clients, so it takes long on a server that is both large and busy.</summary>
+    /// <summary>
+    /// The timeout for ranking sessions or subtrees. The server pauses these scans to serve clients, so they are slow on a large, busy
+    /// server.
+    /// </summary>
     private static readonly TimeSpan ScanTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Stopwatch _waited = Stopwatch.StartNew();
@@ -22,7 +25,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private Socket? _backup;
     private string _lastStatus = "";
 
-    /// <summary>Creates the option for the timeout of a running member.</summary>
+    /// <summary>Creates the --wait option, which limits how many seconds a command waits for a running member.</summary>
     public static Option<int> Wait(
         string description = "How long to wait for a running member to catch up and create the backup.", int byDefault = WaitSeconds) =>
         ValueOption.Wait(description, byDefault, least: 0);
@@ -46,11 +49,14 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         return failure;
     }
 
-    /// <summary>Returns any reasons not to add a prospective member, provided that it is connected to this server.</summary>
+    /// <summary>
+    /// Asks the server whether there are reasons not to add server <paramref name="id"/> to the cluster. It can tell only if the two
+    /// servers are connected.
+    /// </summary>
     public async Task<NewcomerStatus> Examine(int id, CancellationToken cancel) =>
         JsonSerializer.Deserialize(await Call($"examine {id}", cancel), ControlJson.Default.NewcomerStatus)!;
 
-    /// <summary>Ranks the sessions whose id or address contains a text.</summary>
+    /// <summary>Ranks the sessions whose id or client address contains <paramref name="search"/>.</summary>
     /// <exception cref="StartRefusedException">The server does not answer, or serves no clients. The message says why.</exception>
     public async Task<SessionRanking> RankSessions(SessionOrder order, int count, string search, CancellationToken cancel)
     {
@@ -58,7 +64,9 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         return JsonSerializer.Deserialize(await OnlyReply(reader, ScanTimeout, cancel), ControlJson.Default.SessionRanking)!;
     }
 
-    /// <summary>Ranks the subtrees at and below a path. There are none if the path has no znode.</summary>
+    /// <summary>
+    /// Ranks the subtrees at and below the path <paramref name="top"/>. The ranking is empty if that znode does not exist.
+    /// </summary>
     /// <exception cref="StartRefusedException">The server does not answer, or serves no clients. The message says why.</exception>
     public async Task<SubtreeRanking> RankSubtrees(SubtreeOrder order, int count, string top, CancellationToken cancel)
     {
@@ -66,7 +74,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         return JsonSerializer.Deserialize(await OnlyReply(reader, ScanTimeout, cancel), ControlJson.Default.SubtreeRanking)!;
     }
 
-    /// <summary>Reads how many requests the clients of the server send, each second.</summary>
+    /// <summary>Streams the server's client request statistics, one sample per second.</summary>
     /// <exception cref="StartRefusedException">The server does not answer, or has stopped. The message says why.</exception>
     public async IAsyncEnumerable<TrafficSample> Watch(
         [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
@@ -76,17 +84,17 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
             yield return JsonSerializer.Deserialize(await Line(reader, cancel), ControlJson.Default.TrafficSample)!;
     }
 
-    /// <summary>Requests that the leadership is transferred to a member; 0 for the most advanced one.</summary>
+    /// <summary>Requests a leadership transfer to member <paramref name="to"/>. With 0, the leader chooses its successor.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public Task MoveLeadership(int to, CancellationToken cancel) => Call($"move {to}", cancel);
 
-    /// <summary>Requests the commit of an upgrade. The next status shows the result.</summary>
+    /// <summary>Asks the server to commit the pending format upgrade. Poll the server's status to see whether that succeeded.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public Task CommitUpgrade(CancellationToken cancel) => Call("commit-upgrade", cancel);
 
-    /// <summary>Stops all writes of the ensemble for good, and waits until this member has applied the earlier ones.</summary>
+    /// <summary>Permanently stops the cluster from accepting writes, and waits until this member has applied all earlier writes.</summary>
     /// <exception cref="StartRefusedException">The ensemble has not confirmed it. The message says why.</exception>
-    /// <param name="requested">Is called when the request is sent. The ensemble may then stop, even if this call fails.</param>
+    /// <param name="requested">Called once the request is sent. From then on, writes may stop even if this call fails.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task StopWrites(Action requested, CancellationToken cancel)
     {
@@ -115,7 +123,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     public ValueTask<QuorateSession> OpenSession(CancellationToken cancel) => QuorateSession.ConnectAsync(
         new QuorateOptions
         {
-            ConnectionString = "localhost",   // the transport connects to the socket instead
+            ConnectionString = "localhost",   // A placeholder: the transport ignores it, and connects to the control socket.
             ConnectTimeout = ConnectTimeout,
             Transport = TransportTo(folder),
         },
@@ -172,7 +180,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     public Task SetLogLevel(string name, CancellationToken cancel) => Call($"log-level {name}", cancel);
 
-    /// <summary>Sends a request, and returns its only reply.</summary>
+    /// <summary>Sends a request over the control socket, and returns its single-line reply.</summary>
     private async Task<string> Call(string request, CancellationToken cancel)
     {
         using var reader = await Ask(request, cancel);
@@ -207,7 +215,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         }
         catch (IOException)
         {
-            // The same as the end of the connection.
+            // Treat a broken connection like a closed one: report below that the server has stopped.
         }
         throw new StartRefusedException("The server has stopped.");
     }

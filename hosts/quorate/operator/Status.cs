@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Operating;
 
-/// <summary>quorate status: shows the members of an ensemble, and what is wrong.</summary>
+/// <summary>quorate status: shows the cluster's members and any problems.</summary>
 internal static class Status
 {
     private const string Unknown = "-";
@@ -44,7 +44,10 @@ internal static class Status
             }),
         ]);
 
-    /// <summary>Returns the key that a word after --changing stands for.</summary>
+    /// <summary>
+    /// Validates an argument of --changing, and normalizes it to a configuration key. The special arguments zoo.cfg and certificates are
+    /// returned unchanged.
+    /// </summary>
     private static string ChangingKey(string word)
     {
         if (word is HostRules.ConfigFile or HostRules.Certificates)
@@ -100,7 +103,10 @@ internal static class Status
             output.Line($"problem   {problem.Code}: {problem.Text}");
     }
 
-    /// <summary>Returns the client addresses that a member reports. The address in the member list may be missing or different.</summary>
+    /// <summary>
+    /// Returns the client addresses to display for the given member. Prefers those that the member itself reports, because the address in
+    /// the member list may be missing or different.
+    /// </summary>
     private static string ClientsAt(MemberStatus member) => member.Host is null or { Clients: null, SecureClients: null }
         ? member.ClientAddress : string.Join(", ", new[] { member.Host.Clients, member.Host.SecureClients }.OfType<string>()
             .Select(static bound => bound is "" ? "not open" : bound.Replace("*", "0.0.0.0", StringComparison.Ordinal)));

@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Operating;
 
-/// <summary>quorate top: shows the requests of a server's clients as they come.</summary>
+/// <summary>quorate top: shows a live view of the client requests that a server receives.</summary>
 internal static class Top
 {
     public static Command Command() => OperatorCommand.Create(
@@ -35,7 +35,8 @@ internal static class Top
         output.Table(
             [
                 ["", "PER SECOND", "AVERAGE", "RECENT P99"],
-                // The kernel's clock stands still during a batch, so it measures a latency of 0 for most reads.
+                // Show no read latency. The kernel's clock does not advance while it processes a batch of inputs, so most reads would show
+                // 0.
                 ["reads", Rate(sample, sample.Reads.Count), "-", "-"],
                 ["writes", Rate(sample, sample.Writes.Count), Time(sample.Writes.Average), Time(sample.Writes.P99)],
             ]);

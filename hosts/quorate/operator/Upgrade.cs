@@ -1,6 +1,8 @@
 namespace Quorate.Cli.Operating;
 
-/// <summary>quorate upgrade: shows and commits the format version of an ensemble.</summary>
+/// <summary>
+/// quorate upgrade: shows the progress of a rolling upgrade, or commits it by switching the cluster to the new format version.
+/// </summary>
 internal static class Upgrade
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
@@ -53,7 +55,7 @@ internal static class Upgrade
             if (waited.Elapsed > Timeout)
                 return await OperatorCommand.Refuse($"Member {missing.Id} did not confirm the commit in time. "
                     + "It may have taken effect, so do not roll back to the previous release. See: quorate upgrade status");
-            // The request is repeated, because the server ignores it while another command waits for the answers of the members.
+            // Repeat the commit request, because the server ignores it while it is collecting the members' responses for another command.
             await member.CommitUpgrade(cancel);
             await Task.Delay(LookEvery, cancel);
             upgrade = (await member.Status(cancel)).Upgrade ?? upgrade;

@@ -2,12 +2,18 @@ using System.Threading.Channels;
 
 namespace Quorate.Cli.Operating;
 
-/// <summary>quorate witness: closes the sessions of this machine's processes when they end.</summary>
+/// <summary>
+/// quorate witness: closes the sessions of local client processes as soon as they exit, so that their locks are released without waiting
+/// for the session timeout.
+/// </summary>
 internal static class WitnessCommand
 {
     private const int WaitingLinesMax = 10_000;
 
-    /// <summary>Kubernetes leaves a sidecar this much time when it kills the application at the end of a grace period.</summary>
+    /// <summary>
+    /// How long the witness may keep closing sessions after it is asked to stop. Kubernetes gives a sidecar this much extra time after it
+    /// kills the application at the end of the pod's grace period.
+    /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
 
     public static Command Command()
@@ -47,7 +53,9 @@ internal static class WitnessCommand
         return command;
     }
 
-    /// <summary>Prints in the background, because a full pipe must not delay the closing of sessions.</summary>
+    /// <summary>
+    /// Prints the witness's log lines. Runs in the background, so that a blocked stdout pipe cannot delay closing sessions.
+    /// </summary>
     private static async Task Print(ChannelReader<string> lines)
     {
         await foreach (var line in lines.ReadAllAsync())

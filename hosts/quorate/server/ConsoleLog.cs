@@ -10,12 +10,18 @@ namespace Quorate.Cli;
 /// </remarks>
 internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
 {
-    /// <summary>The batch size that triggers a write. It leaves space for the last line within one page of a pipe.</summary>
+    /// <summary>
+    /// A batch of log lines is written once it reaches this size. The line that crosses the threshold should still fit in the same 4 KiB
+    /// pipe buffer page.
+    /// </summary>
     private const int WriteBytes = 3072;
 
     private const int StandardError = 2, Writable = 4, Interrupted = 4, WouldBlock = 11;
 
-    /// <summary>How long the exit waits for the last lines. They say why the server ended, so a busy machine must not lose them.</summary>
+    /// <summary>
+    /// How long shutdown waits for queued log lines to be written. The last lines explain why the server exited, so the timeout is long
+    /// enough for a busy machine.
+    /// </summary>
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1), IdleIntervalMax = TimeSpan.FromMinutes(1);
@@ -53,19 +59,21 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
             Interlocked.Increment(ref _dropped);
     }
 
-    /// <summary>Starts reporting to a server's audit cursor which audit lines have left the queue.</summary>
+    /// <summary>Connects this log to the server's audit cursor, so that the cursor can track which audit lines have been written.</summary>
     public void ReportTo(AuditCursor audit) => (_audit = audit).Queue = _pacer;
 
     public void Dispose()
     {
-        _lines.Add(([], null));   // ends the thread
+        _lines.Add(([], null));   // An empty entry tells the writer thread to exit.
         _writer.Join(ExitTimeout);
     }
 
     private void WriteLines()
     {
         var batch = new ArrayBufferWriter<byte>(2 * WriteBytes);
-        AuditPosition? unsettled = null;   // the last dequeued audit line; held back until any gaps have been reported
+        // The position of the last dequeued audit line. It is not reported as written until all notices about missing lines have been
+        // logged.
+        AuditPosition? unsettled = null;
         var interval = RetryInterval;
         for (var isOver = false; !isOver; batch.ResetWrittenCount())
         {
@@ -100,7 +108,8 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     private bool Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
     {
         _audit?.Tries(hasSucceeded: false);
-        // Wait for space first. Audit lines are marked as written just before the write, so a kill while it blocks would lose them.
+        // Wait until stderr is writable. Audit lines are marked as written just before the write call, so they would be lost if the process
+        // were killed while that call blocks.
         WaitForRoom();
         ReadOnlySpan<byte> lineEnd = _isTorn ? "\n"u8 : [], rest = lines;
         try
@@ -115,8 +124,8 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // the last: ulimit -f
         {
             _isTorn = true;
-            // Count the unwritten lines if each is one message. A "Dropped" notice stands for many messages, and an exception can span
-            // lines.
+            // Count the dropped messages. If each line is one message, only the unwritten lines are lost. Otherwise count all the messages:
+            // a "Dropped" notice stands for many messages, and an exception can span lines.
             Interlocked.Add(ref _dropped, lines.Count("\n"u8) == count ? rest.Count("\n"u8) : count);
         }
         return !_isTorn;
@@ -128,7 +137,10 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
             Thread.Yield();   // interrupted by a signal (EINTR)
     }
 
-    /// <summary>Uses write(2) on Linux, because the console stream ignores a broken pipe, and blocks while stdout is blocked.</summary>
+    /// <summary>
+    /// Writes the given bytes to stderr. On Linux it calls write(2) directly, because .NET's console stream ignores a broken pipe, and
+    /// blocks whenever a write to stdout is blocked.
+    /// </summary>
     private void Send(ref ReadOnlySpan<byte> bytes)
     {
         if (!OperatingSystem.IsLinux())

@@ -59,7 +59,10 @@ internal static class Ensemble
         return members.TrueForAll(static member => member.ExitCode == 0) ? 0 : Failed;
     }
 
-    /// <summary>Returns the members in the folder, or creates new ones.</summary>
+    /// <summary>
+    /// Returns the members of the cluster in <paramref name="folder"/>. If there is none yet, creates a directory and configuration for
+    /// each member.
+    /// </summary>
     private static List<LocalMember> Members(string folder, int? count, int? port)
     {
         SafePaths.RefusePlanted(folder);
@@ -77,7 +80,8 @@ internal static class Ensemble
         var servers = string.Concat(Enumerable.Range(0, wanted).Select(i =>
             $"server.{i + 1}=127.0.0.1:{first + PeerPorts + i}:{first + ElectionPorts + i};127.0.0.1:{first + i}\n"));
         FileSync.CreateFolder(Path.GetFullPath(folder));
-        // A secret needs TLS, which is tested only on Linux. The members listen only on loopback.
+        // Use a peer secret only on Linux, because it needs TLS, which is tested only there. Elsewhere the members run without one, but
+        // they listen only on loopback.
         var secretFile = OperatingSystem.IsLinux() ? WriteSecret(folder) : null;
         for (byte id = 1; id <= wanted; id++)
         {
@@ -87,7 +91,9 @@ internal static class Ensemble
         return found;
     }
 
-    /// <summary>Generates the secret of the members, and returns its file.</summary>
+    /// <summary>
+    /// Generates the shared secret with which members authenticate each other, writes it to a file, and returns the file's path.
+    /// </summary>
     private static string WriteSecret(string folder)
     {
         var file = Path.Combine(Path.GetFullPath(folder), SecretName);

@@ -2,7 +2,9 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli;
 
-/// <summary>A member of an ensemble on this machine: a folder with its configuration, and the process that serves it.</summary>
+/// <summary>
+/// One member of the local cluster that quorate ensemble runs. Manages the member's directory, configuration and server process.
+/// </summary>
 /// <param name="id">The id of the member.</param>
 /// <param name="folder">The member's directory, which contains zoo.cfg and data/myid.</param>
 internal sealed class LocalMember(byte id, string folder)
@@ -13,7 +15,7 @@ internal sealed class LocalMember(byte id, string folder)
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(5);
 
     private Process? _process;
-    private volatile bool _hasStarted;   // it has printed its whole startup message
+    private volatile bool _hasStarted;   // Set once the server process has printed its whole startup message.
 
     public byte Id => id;
 
@@ -27,7 +29,7 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>The address of the web console; null if the member has none. It is known once the member serves.</summary>
     public string? ConsoleUrl { get; private set; }
 
-    /// <summary>Whether the member runs without the socket through which the operator commands reach it.</summary>
+    /// <summary>Whether the member is running without a control socket, so that commands such as quorate status cannot reach it.</summary>
     public bool LacksControlSocket => _hasStarted && !_process!.HasExited && !ControlSocketPath.Exists(DataDir);
 
     public int ProcessId => _process!.Id;
@@ -42,7 +44,7 @@ internal sealed class LocalMember(byte id, string folder)
 
     private string DataDir => field ??= ZooKeeperFiles.Folders(Config).DataDir!;
 
-    /// <summary>Returns the members that have a folder in a directory, sorted by id.</summary>
+    /// <summary>Returns the members whose member-N subdirectory of <paramref name="directory"/> contains a zoo.cfg, sorted by id.</summary>
     public static List<LocalMember> Found(string directory)
     {
         var found = Enumerable.Range(1, byte.MaxValue - 1).Select(id => At(directory, (byte)id))
@@ -54,7 +56,7 @@ internal sealed class LocalMember(byte id, string folder)
                 $"{foreign.Config} is owned by another user, who could change any setting. Run this as that user, or change --dir.");
     }
 
-    /// <summary>Returns the member with an id, whether its folder exists or not.</summary>
+    /// <summary>Returns the member with the given id. Its directory need not exist yet.</summary>
     public static LocalMember At(string directory, byte id) => new(id, Path.Combine(Path.GetFullPath(directory), $"{FolderPrefix}{id}"));
 
     /// <summary>Writes the configuration of the member.</summary>
@@ -78,7 +80,7 @@ internal sealed class LocalMember(byte id, string folder)
         return line[(line.LastIndexOfAny([';', ':']) + 1)..];
     }
 
-    /// <summary>Starts the process: the same program, with the same runtime configuration.</summary>
+    /// <summary>Starts quorate serve for this member as a child process, with the current executable and runtime configuration.</summary>
     public void Start()
     {
         var start = OwnProgram.With("serve", Config, Serve.ConsoleOption);
@@ -111,7 +113,7 @@ internal sealed class LocalMember(byte id, string folder)
         }
     }
 
-    /// <summary>Passes on the output of the process line by line, until it has ended.</summary>
+    /// <summary>Calls <paramref name="line"/> for each line of the server's stdout and stderr, until the server process exits.</summary>
     public async Task Read(Action<string> line)
     {
         await Task.WhenAll(Read(_process!.StandardOutput, RecordStartup + line), Read(_process.StandardError, line));
@@ -131,7 +133,9 @@ internal sealed class LocalMember(byte id, string folder)
 
     public void Kill() => _process!.Kill();
 
-    /// <summary>Sends srvr, whose reply has a mode only while the member serves.</summary>
+    /// <summary>
+    /// Checks whether the member is serving by sending the four-letter command srvr. The reply contains a Mode line only if it is.
+    /// </summary>
     private async Task<bool> IsServingOnClientPort()
     {
         if (!ushort.TryParse(ClientPort(), CultureInfo.InvariantCulture, out var port))

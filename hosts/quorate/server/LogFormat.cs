@@ -5,9 +5,9 @@ internal enum LogFormat
 {
     /// <summary>Time, level and text.</summary>
     Text,
-    /// <summary>One JSON object per line, with the values of the message as members.</summary>
+    /// <summary>One JSON object per line, with the message's named values as properties.</summary>
     Json,
-    /// <summary>The priority and the text, as journald expects them. The journal adds the time.</summary>
+    /// <summary>The syslog priority and the text, as journald expects them. journald adds the timestamp.</summary>
     Journald,
 }
 
@@ -20,7 +20,8 @@ internal static class LogFormats
     /// <summary>Returns <see cref="LogFormat.Journald"/> if stderr goes to the journal, else <see cref="LogFormat.Text"/>.</summary>
     public static LogFormat Detect()
     {
-        // systemd sets the variable to DEVICE:INODE. A child process inherits it, even if its output goes elsewhere.
+        // systemd sets JOURNAL_STREAM to DEVICE:INODE. A child process inherits the variable even if its output is redirected, so compare
+        // the inode with that of stderr.
         var stream = Environment.GetEnvironmentVariable("JOURNAL_STREAM")?.Split(':');
         return stream is [_, var inode] && OperatingSystem.IsLinux() && new FileInfo(StandardError).LinkTarget == $"socket:[{inode}]"
             ? LogFormat.Journald

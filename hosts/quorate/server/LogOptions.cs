@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Quorate.Cli;
 
-/// <summary>The options for the log of a server.</summary>
+/// <summary>The server's --log-format and --log-level options.</summary>
 internal sealed class LogOptions
 {
     private static readonly string[] Formats = ["text", "json", "journald"];
@@ -23,7 +23,7 @@ internal sealed class LogOptions
         command.Add(_level);
     }
 
-    /// <summary>Adds the log to an application.</summary>
+    /// <summary>Configures console logging with the format and level given on the command line or in the environment.</summary>
     public void Configure(ILoggingBuilder logging, ParseResult parsed)
     {
         var format = parsed.GetValue(_format) is { Length: > 0 } name ? (LogFormat)Array.IndexOf(Formats, name) : LogFormats.Detect();
@@ -31,7 +31,7 @@ internal sealed class LogOptions
         if (parsed.GetValue(_level) is { Length: > 0 } level)
             LogThreshold.TrySet(level);
         logging.SetMinimumLevel(LogLevel.Debug);   // ConsoleLog does the filtering, since its level can change at run time
-        // The command prints its own messages instead of those of the generic host.
+        // Suppress the .NET generic host's log messages, because the command prints its own.
         logging.AddFilter("Microsoft", LogLevel.None);
     }
 

@@ -9,7 +9,10 @@ namespace Quorate.Cli;
 /// <summary>quorate serve: runs a server until it is stopped.</summary>
 internal static class Serve
 {
-    /// <summary>The option with which quorate ensemble gives its members the web console, although each has a zoo.cfg.</summary>
+    /// <summary>
+    /// A hidden option that enables the web console even with a zoo.cfg, which normally leaves it off. quorate ensemble passes it to its
+    /// members.
+    /// </summary>
     public const string ConsoleOption = "--with-console";
 
     private const int Failed = 2;
@@ -18,10 +21,13 @@ internal static class Serve
     /// <summary>SIGXFSZ, on Linux and macOS.</summary>
     private const PosixSignal FileSizeExceeded = (PosixSignal)25;
 
-    /// <summary>Cached, because the working directory can be deleted while the server runs, for example with an old release.</summary>
+    /// <summary>
+    /// The absolute path of appsettings.json. It is resolved only once, because the working directory can be deleted while the server runs,
+    /// for example when an old release is removed.
+    /// </summary>
     private static readonly Lazy<string> SettingsPath = new(static () => Path.GetFullPath(SettingsName));
 
-    /// <summary>The keys that the help shows. The options for all other keys work too.</summary>
+    /// <summary>The configuration keys that --help lists as options. All other supported keys have hidden options.</summary>
     private static readonly string[] CommonKeys =
     [
         "dataDir", "dataLogDir", "clientPort", "clientPortAddress", "secureClientPort", "maxClientCnxns", "tickTime",
@@ -100,7 +106,7 @@ internal static class Serve
 
         var server = host.Services.GetRequiredService<QuorateServer>();
         (host.Services.GetService<ILoggerProvider>() as ConsoleLog)?.ReportTo(server.Audit);
-        // In a terminal, SIGHUP means that the window was closed, and ends the server.
+        // Reload on SIGHUP, unless stdin is a terminal. In a terminal, SIGHUP means that the window was closed, so it must stop the server.
         using var reload = OperatingSystem.IsWindows() || !Console.IsInputRedirected
             ? null
             : PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
@@ -114,13 +120,14 @@ internal static class Serve
         }
         catch (OperationCanceledException)
         {
-            return 0;   // asked to stop
+            return 0;   // Shutdown was requested during startup.
         }
         var console = options.Http is null ? null : ConsoleOf(host.Services);
         Action greet = server.LacksClientPort
             ? StartupMessage.WriteWithoutPort
             : () => StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint, console);
-        new Thread(greet.Invoke) { IsBackground = true }.Start();   // a blocked standard output must not prevent the stop
+        // Print the startup message on a background thread, so that a blocked stdout cannot prevent shutdown.
+        new Thread(greet.Invoke) { IsBackground = true }.Start();
         await host.WaitForShutdownAsync(cancellation);
         return server.Failure is null ? 0 : Failed;
     }
@@ -150,7 +157,7 @@ internal static class Serve
         config.AddSection(section).AddEnvironment(variables);
         foreach (var (key, value, option) in given)
             config.AddOption(key, value, option);
-        // A pipe can be read only once.
+        // Allow the configuration to be reread later only if it is a regular file, because a pipe can be read only once.
         var isFile = file is not null && FileStatus.Of(file) is { IsRegular: true };
         return config.Build() with { ReadAgain = isFile ? () => Configure(file, given, ignoresJvm) : null };
     }

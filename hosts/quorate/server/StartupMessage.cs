@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace Quorate.Cli;
 
-/// <summary>Prints what you need after the start: addresses, data folder, other members, and how to connect.</summary>
+/// <summary>Prints the server's startup message: its addresses, data directory and cluster size, and how to connect.</summary>
 /// <remarks>The message ends with an empty line. <see cref="LocalMember"/> waits for that line.</remarks>
 internal static class StartupMessage
 {

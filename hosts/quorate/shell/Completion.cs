@@ -47,7 +47,7 @@ internal static class Completion
 
             For bash, add this to ~/.bashrc: source <(quorate completion bash)
             """) { shell };
-        // The scripts have the line ends of this file, and a shell does not accept CRLF.
+        // The script literals inherit the line endings of this source file. Convert them to LF, because shells do not accept CRLF.
         command.SetAction(parsed => Console.Out.WriteLines(Scripts[parsed.GetRequiredValue(shell)].ReplaceLineEndings("\n")));
         return command;
     }

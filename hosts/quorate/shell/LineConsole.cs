@@ -12,8 +12,8 @@ internal sealed class LineConsole : SystemConsole, IConsole
     private bool _hasEntered;
 
     /// <summary>
-    /// Assumes that the prompt is on its lowest possible row, just above the completion list. Querying the terminal is unsafe: if it does
-    /// not answer, .NET adds random bytes to the input.
+    /// Estimates the cursor's row by assuming that the prompt is as low as possible, just above the completion list. Asking the terminal
+    /// for the real position is unsafe: if it does not answer, .NET adds random bytes to the input.
     /// </summary>
     int IConsole.CursorTop => Math.Max(0, WindowHeight - 1 - (int)(WindowHeight * ShellPrompt.ListHeight));
 
@@ -30,7 +30,8 @@ internal sealed class LineConsole : SystemConsole, IConsole
     }
 
     /// <summary>
-    /// Returns whether a key is available. Strips bracketed paste markers, which an earlier program may have left enabled.
+    /// Buffers pending keystrokes up to the end of a line, and returns whether any are buffered. Strips bracketed paste markers, because an
+    /// earlier program may have left that terminal mode enabled.
     /// </summary>
     private bool ReadAvailable()
     {

@@ -9,7 +9,7 @@ internal static partial class ShellCommand
     public const string Quit = "quit";
 
     private const int CutLineBytes = 4095;   // a terminal in canonical mode truncates lines to this length
-    private const char ByteOrderMark = '\ufeff';   // editors on Windows begin a script with it
+    private const char ByteOrderMark = '\ufeff';   // Windows editors may put a byte order mark at the start of a script.
 
     /// <summary>Creates the command.</summary>
     /// <param name="root">The root command, which parses each line.</param>
@@ -47,9 +47,11 @@ internal static partial class ShellCommand
         Terminal.Block(descriptor: 0);
         InputText.MarkCorruption();
         MemberFolder.Shell = parsed;
-        // The prompt cannot draw on a terminal without a size, such as a serial console.
+        // Fall back to plain line input if the terminal reports no size, as a serial console does. The interactive prompt cannot be drawn
+        // there.
         var prompt = Console.IsInputRedirected || Console.WindowWidth == 0 ? null : new ShellPrompt(root);
-        _ = Console.IsInputRedirected || Console.KeyAvailable;   // leaves canonical mode, in which a terminal truncates a long paste
+        // Reading KeyAvailable makes .NET switch the terminal out of canonical mode, which would truncate long pasted lines.
+        _ = Console.IsInputRedirected || Console.KeyAvailable;
         while (true)
         {
             if (SessionOptions.Shared is not { Ended.IsCompleted: false })
@@ -82,7 +84,8 @@ internal static partial class ShellCommand
                 await RunLine(root, [Help.Name], ofShell: []);   // shell built-ins are described only in the overview
             else if (words.Length > 0)
                 await RunLine(root, [.. ZkCliVerbs.Translate(words)], session.ArgumentsOf(parsed).Where(SessionOptions.SelectsSession));
-            // Exit if the command consumed a signal meant for the shell. Only Ctrl-C on a terminal returns to the prompt.
+            // If the last command handled a termination signal, the shell must exit too. The exception is Ctrl-C on a terminal, which only
+            // returns to the prompt.
             if (InterruptSignal.Latest is not 0 and var signal && (signal != Supervisor.Interrupt || Console.IsInputRedirected))
                 return InterruptSignal.Signalled + signal;
         }
@@ -109,11 +112,14 @@ internal static partial class ShellCommand
         {
             await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
             if (e is AuthFailedException)
-                await client.Ended;   // so that the next line gets a new session
+                await client.Ended;   // Failed authentication ends the session. Wait for that, so that the next command gets a new session.
         }
     }
 
-    /// <summary>A comment or a word. As in zkCli.sh, only a quote that begins a word is special, so that JSON keeps its quotes.</summary>
+    /// <summary>
+    /// Matches one comment or one word of a command line. As in zkCli.sh, a quote is special only at the start of a word, so that JSON data
+    /// keeps its quotes.
+    /// </summary>
     [GeneratedRegex("""^\s*#.*|#\s.*|"(?<word>[^"]*)"|'(?<word>[^']*)'|(?<open>["'])|(?<word>\S+)""")]
     private static partial Regex Word();
 }

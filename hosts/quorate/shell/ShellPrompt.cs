@@ -8,7 +8,7 @@ namespace Quorate.Cli.Shell;
 /// <summary>Reads the lines of quorate shell from the terminal. Tab completes a word, or opens the list of completions.</summary>
 internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
 {
-    /// <summary>The part of the window that stays free below the prompt for completions.</summary>
+    /// <summary>The fraction of the window height that is reserved below the prompt for the completion list.</summary>
     public const double ListHeight = 0.3;
 
     private Prompt? _prompt;
@@ -34,14 +34,18 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
     {
         if (_isListOpen || keyPress.ConsoleKeyInfo.Key != ConsoleKey.Tab)
             return Task.FromResult(keyPress);
-        // For the prompt, Shift-Insert pastes a text, and Ctrl-Space opens the list.
+        // Translate Tab into one of PrettyPrompt's key bindings: Shift-Insert to paste the rest of a unique completion, or else Ctrl-Space
+        // to open the completion list.
         var word = text[WordStart(text, caret)..caret];
         return Task.FromResult(Completions(text, caret).FindAll(it => it.StartsWith(word, StringComparison.Ordinal)) is [var only]
             ? new KeyPress(new('\0', ConsoleKey.Insert, shift: true, alt: false, control: false), only[word.Length..])
             : new KeyPress(new('\0', ConsoleKey.Spacebar, shift: false, alt: false, control: true)));
     }
 
-    /// <summary>The list opens only by Tab, so that Enter always runs the line.</summary>
+    /// <summary>
+    /// Never opens the completion list automatically while typing, so that Enter runs the line instead of accepting a completion. Only Tab
+    /// opens the list.
+    /// </summary>
     protected override Task<bool> ShouldOpenCompletionWindowAsync(
         string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) => Task.FromResult(false);
 
@@ -66,7 +70,10 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
 
     private static int WordStart(string text, int caret) => text[..caret].LastIndexOf(' ') + 1;
 
-    /// <summary>Returns completions without whitespace or double quotes, so that a znode name cannot inject arguments.</summary>
+    /// <summary>
+    /// Returns the completions at the caret. Omits any that contain whitespace or double quotes, so that a znode name cannot inject
+    /// arguments.
+    /// </summary>
     private List<string> Completions(string text, int caret) =>
         [.. root.Parse(text, CommandLines.Literal).GetCompletions(caret).Select(static item => item.InsertText ?? item.Label)
             .Where(static word => !word.Any(static letter => letter == '"' || char.IsWhiteSpace(letter)))];

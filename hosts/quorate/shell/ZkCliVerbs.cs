@@ -1,9 +1,12 @@
 namespace Quorate.Cli.Shell;
 
-/// <summary>Translates the commands of zkCli.sh whose names or options differ.</summary>
+/// <summary>Translates zkCli.sh commands into quorate commands, where their names or options differ.</summary>
 internal static class ZkCliVerbs
 {
-    /// <summary>The equivalent quorate command with its fixed arguments, and the mapping from zkCli.sh's options to its own.</summary>
+    /// <summary>
+    /// The translation of one zkCli.sh command: the quorate command with its fixed arguments, and a mapping from zkCli.sh options to
+    /// quorate options.
+    /// </summary>
     private sealed record Verb(string[] Words, params (string From, string To)[] Options);
 
     private static readonly (string, string) Stat = ("-s", "--stat"), Version = ("-v", "--version"), Tree = ("-R", "--tree");
@@ -27,7 +30,9 @@ internal static class ZkCliVerbs
         ["config"] = new(["get", "/zookeeper/config"]),
     };
 
-    /// <summary>Returns the words as quorate understands them.</summary>
+    /// <summary>
+    /// Rewrites a zkCli.sh command line as the equivalent quorate command line. Other command lines are returned unchanged.
+    /// </summary>
     public static IReadOnlyList<string> Translate(string[] words)
     {
         if (words is [Help.Name, var topic] && Verbs.TryGetValue(topic, out var described))

@@ -2,12 +2,14 @@ using System.CommandLine.Completions;
 
 namespace Quorate.Cli.Shell;
 
-/// <summary>Completes the paths of znodes, in shells and in quorate shell.</summary>
+/// <summary>Provides tab completion of znode paths, both for bash, zsh and fish and for the interactive quorate shell.</summary>
 internal static class ZnodeCompletion
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Returns the znodes that begin with the word at the cursor; none if no server answers soon.</summary>
+    /// <summary>
+    /// Returns the znode paths that start with the word at the cursor. Returns none if no server answers within the timeout.
+    /// </summary>
     public static IEnumerable<CompletionItem> Complete(SessionOptions session, CompletionContext context)
     {
         try

@@ -3,7 +3,9 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Cli;
 
-/// <summary>Runs many seeds on several threads, until a seed violates a property, the time is over, or all have run.</summary>
+/// <summary>
+/// Runs many simulation seeds on several threads. Stops when a seed violates a property, the time limit expires, or all seeds have run.
+/// </summary>
 internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation)
 {
     private const ulong LongCampaignSeeds = 1000;
@@ -17,22 +19,30 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>The number of injected faults in all simulations together.</summary>
     public FaultCounts Faults { get; } = new();
 
-    /// <summary>The lowest seed that violated a property, and whether a second run had the same result; null if there is none.</summary>
+    /// <summary>
+    /// The outcome of the lowest failing seed; null if no seed has failed. Repeats is false if a second run of that seed had a different
+    /// digest, which is a failure in itself.
+    /// </summary>
     public (Outcome Outcome, bool Repeats)? Found { get; private set; }
 
     /// <summary>The number of seeds that have run.</summary>
     public ulong Done { get; private set; }
 
-    /// <summary>The worlds in which at least one seed has run.</summary>
+    /// <summary>The worlds (scenario families) in which at least one seed has run.</summary>
     public HashSet<WorldKind> Worlds { get; } = [];
 
     /// <summary>The sum of the digests of all runs, which does not depend on their order.</summary>
     public UInt128 Digest { get; private set; }
 
-    /// <summary>The useful work done in runs of the ordinary world. Many other worlds deliberately have few writes.</summary>
+    /// <summary>
+    /// How much useful work clients completed in runs of the world (scenario family) named ordinary. Other worlds are left out, because
+    /// many deliberately have few writes.
+    /// </summary>
     public UsefulWorkSummary OrdinaryWork { get; } = new();
 
-    /// <summary>The seeds of the excused runs, in ascending order.</summary>
+    /// <summary>
+    /// The seeds of the runs that were excused from a check because it did not apply, grouped by reason and in ascending order.
+    /// </summary>
     public ILookup<ExcuseReason, ulong> ExcusedSeeds =>
         _excused.OrderBy(static run => run.Seed).ToLookup(static run => run.Reason, static run => run.Seed);
 
@@ -44,7 +54,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>Whether all seeds have run, or the time is over.</summary>
     public bool IsComplete => _handedOut == plan.SeedCount || plan.Limit <= _clock.Elapsed;
 
-    /// <summary>Runs the campaign, and reports its progress at an interval.</summary>
+    /// <summary>Runs the campaign, and passes a progress line to <paramref name="report"/> once per <paramref name="interval"/>.</summary>
     public void Run(TimeSpan interval, Action<string> report)
     {
         _clock.Start();

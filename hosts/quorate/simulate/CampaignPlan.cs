@@ -19,7 +19,7 @@ internal sealed record CampaignPlan(
 
     public ulong SeedCount => Minutes is not null ? ulong.MaxValue : Shard.Index < Count ? (Count - 1 - Shard.Index) / Shard.Of + 1 : 0;
 
-    /// <summary>Returns the seed at an index within the shard.</summary>
+    /// <summary>Returns this shard's seed at the zero-based index <paramref name="turn"/>.</summary>
     public ulong SeedAt(ulong turn) => First + Shard.Index + turn * Shard.Of;
 
     public WorldKind WorldOf(ulong seed) => World ?? WorldKinds.Of(seed, Members);
@@ -37,7 +37,10 @@ internal sealed record CampaignPlan(
         return $"{range}{world}{shard}, {Jobs} in parallel";
     }
 
-    /// <summary>Returns the command that repeats a seed. It names the world, so that it stays valid when worlds are added.</summary>
+    /// <summary>
+    /// Returns the command that reproduces the run of the given seed. It includes --world, because adding worlds can change which world a
+    /// seed selects by default.
+    /// </summary>
     public string RepeatCommand(ulong seed) => $"quorate simulate --seed {seed} --world {WorldOf(seed)}{MembersOption}";
 
     /// <summary>Returns the command that resumes this shard, given the seeds and time already used.</summary>

@@ -4,14 +4,16 @@ using System.Reflection;
 namespace Quorate.Cli;
 
 /// <summary>
-/// The files of the page in hosts/play. A shipped program contains them. A program that runs in its repository publishes them when they
-/// are first needed, so that ordinary builds do not wait for WebAssembly.
+/// Provides the static files of the browser simulator in hosts/play. A packaged binary embeds them. A development build runs dotnet publish
+/// when they are first needed, so that ordinary builds do not have to compile for WebAssembly.
 /// </summary>
 internal static class PlayPage
 {
     private const string Archive = "play.zip";
 
-    /// <summary>Opens the archive with the files.</summary>
+    /// <summary>
+    /// Opens the zip archive of the page's files. If it is not embedded, first rebuilds it if it is missing or out of date.
+    /// </summary>
     /// <exception cref="IOException">The page is missing and cannot be built. The message says what to do.</exception>
     public static async Task<ZipArchive> Open(CancellationToken cancel)
     {
@@ -47,7 +49,7 @@ internal static class PlayPage
     private static async Task Publish(string project, CancellationToken cancel)
     {
         await Console.Error.WriteLineAsync("Building the page. This takes about a minute and happens again only if the sources change.");
-        // A release build of this program has already built the assemblies of the page.
+        // If this program is a Release build, the projects that the page references are already built, so skip building them.
         var isRelease = typeof(PlayPage).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()?.Configuration == "Release";
         var start = new ProcessStartInfo(
             Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet",

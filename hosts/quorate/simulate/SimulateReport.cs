@@ -70,7 +70,9 @@ internal static class SimulateReport
         Console.WriteLine(Passed);
     }
 
-    /// <summary>Summarizes the properties in simulation/README.md#what-it-checks.</summary>
+    /// <summary>
+    /// Prints a summary of the properties that the simulator checked. They are described in simulation/README.md#what-it-checks.
+    /// </summary>
     private static void WriteProperties(bool includesLocks)
     {
         Console.Out.WriteLines("""
@@ -85,7 +87,10 @@ internal static class SimulateReport
             Console.WriteLine("  locks        A holder that was cut off stopped before the next started, given bounded clock drift.");
     }
 
-    /// <summary>Prints the figures that show whether a long campaign has become weaker.</summary>
+    /// <summary>
+    /// Prints a long campaign's coverage: which faults fired, which worlds ran, and how many runs were excused from a check. These figures
+    /// reveal a simulator that passes because it tests less than before.
+    /// </summary>
     private static void WriteCoverage(Campaign campaign, CampaignPlan plan)
     {
         Console.WriteLine($"faults fired: {Faults(campaign.Faults)}");
@@ -115,7 +120,9 @@ internal static class SimulateReport
             Console.WriteLine($"worlds excluded by --members {members}: {string.Join(", ", excluded)}");
     }
 
-    /// <summary>Prints a label and a text, whose further lines are aligned with the first.</summary>
+    /// <summary>
+    /// Prints <paramref name="label"/> followed by <paramref name="text"/>, and indents continuation lines by the label's width.
+    /// </summary>
     private static void WriteLabeled(string label, string text) =>
         Console.Out.WriteLines(label + text.ReplaceLineEndings(Environment.NewLine + new string(' ', label.Length)));
 

@@ -3,7 +3,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// Supplies the autopilot's inputs: the desired members from the file, and which servers are reachable at their addresses.
+/// Supplies the inputs for the autopilot, which changes the membership automatically: the desired members from the members file, and the
+/// servers that are reachable at their addresses.
 /// </summary>
 internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<QueuedInput> mailbox, ILogger log)
 {
@@ -11,13 +12,13 @@ internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<Que
 
     private Task<Membership>? _read;
 
-    /// <summary>The members in the file at the last read; null if it could not be used, or if there is none.</summary>
+    /// <summary>The members listed in the members file when it was last read; null if the file was unusable or is not configured.</summary>
     public Membership? LastRead { get; private set; }
 
-    /// <summary>Why the file could not be used at the last read; null if it could, or if there is none.</summary>
+    /// <summary>Why the members file was unusable when it was last read; null if it was valid or is not configured.</summary>
     public Problem? Problem { get; private set; }
 
-    /// <summary>Sends both inputs to the kernel every second, until the kernel stops.</summary>
+    /// <summary>Sends the reachable servers and the desired members to the kernel every second, until the kernel stops.</summary>
     public async Task Run(Task kernelEnded)
     {
         while (!kernelEnded.IsCompleted)
@@ -51,7 +52,8 @@ internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<Que
             LastRead = null;
         }
 
-        // A file that is being written can look like a shorter list.
+        // Use the member list only if two consecutive reads agree. A half-written file can look like a shorter list, which would remove
+        // members.
         return Equals(former, LastRead) ? LastRead : null;
     }
 

@@ -3,7 +3,7 @@ using Quorate.Kernel.Scans;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The JSON of the control socket.</summary>
+/// <summary>The source-generated JSON serializer for the messages of the control socket.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ServerStatus))]

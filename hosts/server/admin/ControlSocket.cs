@@ -4,8 +4,8 @@ using Quorate.Kernel.Scans;
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// A socket in the data folder for the commands of an operator on the same machine. There is no authentication: a user who can open the
-/// socket can also read all files in the folder.
+/// A Unix domain socket in the data directory, through which administrative commands on the same machine reach the server. It needs no
+/// authentication, because a user who can open the socket can also read all the data files.
 /// </summary>
 /// <remarks>
 /// The first line is the request:
@@ -47,14 +47,17 @@ internal sealed class ControlSocket : IDisposable
         _queries = queries;
         _clients = clients;
         _log = log;
-        // The folder is locked by this process, so a socket file in it is a leftover.
+        // This process holds the data directory's lock, so an existing socket file is left over from an earlier run, and is safe to delete.
         SafePaths.Delete(place.Path);
         Listen();
     }
 
     public string Path => _path.Path;
 
-    /// <summary>Listens in a data folder that this process has locked. On failure it logs and returns null: the server goes on.</summary>
+    /// <summary>
+    /// Opens the control socket in the given data directory, which this process must have locked. On failure, logs the reason and returns
+    /// null, and the server runs without a control socket.
+    /// </summary>
     public static ControlSocket? In(
         string folder, BackupRequests backups, OperatorQueries queries, ClientServices clients, ILogger log)
     {
@@ -75,7 +78,10 @@ internal sealed class ControlSocket : IDisposable
         return null;
     }
 
-    /// <summary>Creates the socket again if it was deleted, as by a program that cleans up old files. It may block.</summary>
+    /// <summary>
+    /// Recreates the socket file if it was deleted, for example by a job that cleans up old files. This method may block on the file
+    /// system.
+    /// </summary>
     public void Restore()
     {
         try
@@ -93,7 +99,7 @@ internal sealed class ControlSocket : IDisposable
 
     public void Dispose()
     {
-        // The generic host disposes a service once for each interface under which it is registered.
+        // Ignore repeated calls: the generic host disposes a service once for each interface under which it is registered.
         if (_stopping.IsCancellationRequested)
             return;
         _stopping.Cancel();
@@ -140,7 +146,8 @@ internal sealed class ControlSocket : IDisposable
         try
         {
             var request = await reader.ReadLineAsync(over);
-            await Task.Yield();   // leaves the thread that polls the sockets
+            // Continue on the thread pool, so that handling the request does not block the thread that polls the sockets.
+            await Task.Yield();
             switch (request?.Split(' '))
             {
                 case ["backup"] when await HostConnector.OnOwnThread(_queries.FindMovedFolder) is { } moved:
@@ -224,7 +231,7 @@ internal sealed class ControlSocket : IDisposable
             {
                 HostLog.BackupBegun(_log);
                 await SendStatus(stream, gone.Token);
-                await hearing;   // the client copies the backup
+                await hearing;   // Keep the snapshot until the client has copied it and disconnected.
             }
             finally
             {

@@ -1,13 +1,15 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The path of the control socket: in the data folder, so only users with access to that folder can connect.</summary>
+/// <summary>
+/// The path of the control socket. It is inside the data directory, so only users with access to that directory can connect.
+/// </summary>
 /// <remarks>
-/// The system limits the path of a socket to about a hundred bytes. On Linux a longer path is reached through a directory handle. Elsewhere
-/// the socket cannot be used, and <see cref="TooLong"/> is the message.
+/// Operating systems limit a Unix socket's path to about 100 bytes. On Linux, a longer path is reached through a directory handle. On other
+/// systems the socket is then unavailable, and <see cref="TooLong"/> returns the error message.
 /// </remarks>
 /// <param name="Path">The file of the socket.</param>
 /// <param name="Endpoint">The endpoint of the socket, valid until this object is disposed.</param>
-/// <param name="Folder">The open folder of a long path; otherwise null.</param>
+/// <param name="Folder">The directory handle through which a long path is reached; null for a short path.</param>
 internal sealed record ControlSocketPath(string Path, UnixDomainSocketEndPoint Endpoint, SafeFileHandle? Folder) : IDisposable
 {
     private const string Name = "quorate.sock";
@@ -15,7 +17,9 @@ internal sealed record ControlSocketPath(string Path, UnixDomainSocketEndPoint E
     /// <summary>The longest path that all systems support: 104 bytes with the final zero on macOS, 108 on Linux and Windows.</summary>
     private const int PathBytesMax = 103;
 
-    /// <summary>Returns the path in a data folder; null if it is too long for this system.</summary>
+    /// <summary>
+    /// Returns the control socket path for the given data directory; null if the path is too long for this operating system.
+    /// </summary>
     public static ControlSocketPath? In(string folder)
     {
         var path = System.IO.Path.Combine(System.IO.Path.GetFullPath(folder), Name);

@@ -13,7 +13,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), WarningInterval = TimeSpan.FromDays(1);
 
-    private readonly ConcurrentDictionary<Reloadable, Task> _late = [];   // each value's last read that timed out
+    // For each reloadable value, the latest file read that timed out. It may still be running.
+    private readonly ConcurrentDictionary<Reloadable, Task> _late = [];
     private readonly BlockingCollection<bool> _requests = new(boundedCapacity: 1);
     private volatile bool _isDisposed;
 
@@ -26,14 +27,20 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
             new Thread(Run) { IsBackground = true, Name = "quorate files" }.Start();
     }
 
-    /// <summary>As <see cref="Reload"/>, without waiting for the files. Requests that arrive during a reload count as one.</summary>
+    /// <summary>
+    /// Asks the background thread to reload changed files, and returns immediately. Requests that arrive during a reload are coalesced into
+    /// one.
+    /// </summary>
     public void RequestReload() => _requests.TryAdd(true);
 
-    /// <summary>When the first certificate expires; null if there is none.</summary>
+    /// <summary>The earliest expiry time among the loaded certificates; null if none are loaded.</summary>
     public DateTimeOffset? FirstExpiry =>
         values.OfType<Reloadable<TlsCertificates>>().Select(static value => (DateTimeOffset?)value.Current.Expires).Min();
 
-    /// <summary>Says which certificates have expired or will soon, which changed files are not in use, and what to do.</summary>
+    /// <summary>
+    /// Returns warnings, with remedies, about problems such as expired or expiring certificates and changed files that the server has not
+    /// loaded.
+    /// </summary>
     public IEnumerable<FileWarning> Warnings() => values.Select(WarningOf).Concat(values.Select(RefusalOf)).OfType<FileWarning>();
 
     public void Dispose()
@@ -57,7 +64,9 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         }
     }
 
-    /// <summary>Reads the files that have changed, however long that takes, and lets all connections check their credentials.</summary>
+    /// <summary>
+    /// Reloads changed files synchronously, with no timeout, and then makes existing connections revalidate their credentials.
+    /// </summary>
     public void Reload()
     {
         Task.WaitAll([.. _late.Values]);
@@ -73,9 +82,10 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     }
 
     /// <summary>
-    /// Reads the files that have changed, without checking existing connections. Unwatched files are read only on request.
+    /// Reloads changed files, without revalidating existing connections. Files for which automatic reloading is off are read only if
+    /// <paramref name="isRequested"/> is set.
     /// </summary>
-    /// <remarks>Each value is read on a thread of its own, so that a file system that hangs does not hold up the others.</remarks>
+    /// <remarks>Each value is read on its own thread, so that one hung file system does not delay reloading the other values.</remarks>
     public void ReadChanged(bool isRequested)
     {
         var reads = values.Where(value => (value.IsWatched || isRequested) && !Hangs(value))

@@ -4,7 +4,10 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
+/// <summary>
+/// Builds a health report on this server's disks, certificates and ports. The kernel sends the report to other members when they ask for
+/// this server's status.
+/// </summary>
 internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
     ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, SocketGate admission, AuditCursor audit,
@@ -17,17 +20,17 @@ internal sealed class HostReporter(
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private long? _free = FreeBytes(folder);   // from the last successful check of the directories
+    private long? _free = FreeBytes(folder);   // The free disk space in bytes, as of the last successful check of the data directories.
     private volatile bool _cannotWrite;
     private byte[] _described = [];
     private HostStatus _examined = new(null, null, []);   // the result of the last completed check
-    private HostStatus? _status;   // for other members; null if there are none
+    private HostStatus? _status;   // The health report for other members; null on a standalone server.
     private bool _isExamining;
 
-    /// <summary>The socket for the commands of operators; null if the server has none.</summary>
+    /// <summary>The control socket for administrative commands; null if the server has none.</summary>
     public ControlSocket? Control { get; set; }
 
-    /// <summary>The reader of the wanted members; null without an autopilot.</summary>
+    /// <summary>Reads the desired member list for the autopilot; null if the autopilot is disabled.</summary>
     public AutopilotInputs? Autopilot { get; set; }
 
     public Problem? DroppedAuditLines => options.AuditsRequests && audit.Dropped > 0 ? HostRules.AuditDropped(audit.Dropped) : null;
@@ -48,7 +51,8 @@ internal sealed class HostReporter(
     }
 
     /// <summary>
-    /// Serializes the report for other members. If it exceeds the kernel's size limit, drops details or reports that it was too long.
+    /// Serializes the health report for other members. If it exceeds the kernel's size limit, the connection attempts are left out. If it
+    /// is still too long, a minimal report that says so is returned instead.
     /// </summary>
     public static byte[] Serialize(HostStatus status)
     {
@@ -65,11 +69,16 @@ internal sealed class HostReporter(
 
     public static StateSize LimitsOf(ServerOptions of) => StateSize.Of(ReplicatedLimits.Of(of.Limits));
 
-    /// <summary>Reads the memory of a server's clients; null until it has recovered. Kernel thread only.</summary>
+    /// <summary>
+    /// Returns how much of the given server's client memory budget is in use; null until the server has finished recovery. Call it only on
+    /// the kernel thread.
+    /// </summary>
     public static ClientLoad? ClientLoadOf(Server server) =>
         server.ClientBudget?.Usage is { } usage ? new(usage.Lasting, usage.Limit) : null;
 
-    /// <summary>Looks up the ports' host names for the next <see cref="Examine"/>. It has no timeout of its own.</summary>
+    /// <summary>
+    /// Resolves the listeners' host names, so that the next <see cref="Examine"/> uses current DNS results. The lookups have no timeout.
+    /// </summary>
     public Task CheckNames() => Task.WhenAll(ports.Select(static port => port.CheckName()));
 
     /// <summary>Examines the disks, the certificates and the ports. It may block.</summary>
@@ -81,16 +90,18 @@ internal sealed class HostReporter(
         {
             return ExamineAll();
         }
-        catch (Exception e)   // otherwise reporting would stop, and other members would see a stale report forever
+        // Catch everything. An escaping exception would stop the reporting thread, and other members would see a stale report forever.
+        catch (Exception e)
         {
             return new(_free, files.FirstExpiry, [DiskRules.NotExamined(e.Message)]);
         }
     }
 
     /// <summary>
-    /// Checks the disks periodically until the kernel stops. On a member, sends the kernel a report immediately and after each change.
+    /// Starts checking the disks periodically, until the kernel stops. On a cluster member, also sends the kernel a health report now and
+    /// whenever the report changes.
     /// </summary>
-    /// <remarks>A single server sends no reports. It examines its disks only for the alarm.</remarks>
+    /// <remarks>A standalone server sends no reports. It checks its disks only to update the storage alarm.</remarks>
     public void Start(Task kernelEnded)
     {
         if (links is not null)
@@ -99,7 +110,7 @@ internal sealed class HostReporter(
             links.OnReached = Describe;
             Describe();
         }
-        // With timers and the thread pool, each round would wake five threads of an idle server.
+        // Use one dedicated thread. With timers and the thread pool, each periodic check would wake five threads on an idle server.
         _ = Task.Factory.StartNew(() => Run(kernelEnded), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
@@ -114,11 +125,12 @@ internal sealed class HostReporter(
             if (round % RoundsPerLookup == 0)
                 _ = CheckNames();
 
-            // An idle ensemble writes nothing else, and would not notice a disk that hangs.
+            // Make a test write every few rounds. An idle cluster writes nothing else, so it would not notice a hung disk.
             var writes = round % RoundsPerWrite == 0 || _cannotWrite;
             var examined = ExamineUnder(watchdog, writes);
             if (kernelEnded.IsCompleted)
-                return;   // the folder may have been released or deleted since
+                // Discard the result: the server has stopped, so its data directory may have been unlocked or deleted during the check.
+                return;
             alarm.Update(examined);
             if (links is null)
                 continue;
@@ -149,7 +161,7 @@ internal sealed class HostReporter(
         lock (_gate)
         {
             if (!_isExamining)
-                return;   // the examination has just ended
+                return;   // The disk check finished just as the watchdog fired.
             _cannotWrite = true;
             if (_status is not null)
                 _status = _status with { CannotWrite = true };
@@ -162,7 +174,8 @@ internal sealed class HostReporter(
     {
         _cannotWrite = writes && !folder.TryWrite();
 
-        // A folder that was emptied or replaced is no longer this server's.
+        // Recreate a missing control socket only if the data directory still belongs to this server, that is, it was not emptied or
+        // replaced.
         var ownsFolder = File.Exists(Path.Combine(folder.Path, DataFolder.LockName)) && folder.FindLost() is null;
         if (ownsFolder)
             Control?.Restore();
@@ -171,7 +184,8 @@ internal sealed class HostReporter(
 
     private HostStatus ExamineAll()
     {
-        var applied = listeners.AppliedClients;   // first, so that the rest of the report is not older
+        // Read the applied client address first, so that the port status in the rest of the report is at least as recent.
+        var applied = listeners.AppliedClients;
         _free = FreeBytes(folder);
         if (FileDescriptors.AreUsedUp(options.Limits.ReservedDescriptors))
             clients.RecordShortage();
@@ -203,13 +217,17 @@ internal sealed class HostReporter(
         };
     }
 
-    /// <summary>Rounds to whole MiB, so that the report seldom changes.</summary>
+    /// <summary>
+    /// Returns the free space of the data or journal directory, whichever is lower. It is rounded down to whole MiB, so that the health
+    /// report seldom changes.
+    /// </summary>
     private static long? FreeBytes(DataFolder folder) => PathsOf(folder).Min(FolderAccess.FreeBytes) / MiB * MiB;
 
     private static string[] PathsOf(DataFolder folder) => folder.LogPath == folder.Path ? [folder.Path] : [folder.Path, folder.LogPath];
 
     /// <summary>
-    /// Adds client load, degraded links, and the non-members that connect to this server, which other members may never see.
+    /// Adds the client load, the degraded peer links, and the non-members that connect to this server to the given report. Other members
+    /// may learn of those non-members only from this report. Returns null if the kernel has stopped.
     /// </summary>
     private HostStatus? WithFactsOfKernel(HostStatus status)
     {
@@ -271,7 +289,10 @@ internal sealed class HostReporter(
         return folder.FindLost() is { } loss ? DiskRules.FolderLost(loss) : null;
     }
 
-    /// <summary>Finds problems that would otherwise go unnoticed until the server has to create a file.</summary>
+    /// <summary>
+    /// Returns a problem that would prevent creating files, such as wrong permissions or a full disk, so that it is reported before the
+    /// server needs a new file. Returns null if there is none.
+    /// </summary>
     private Problem? FindObstacle()
     {
         if (FindRefusalOfFolders() is { } refusal)
@@ -307,7 +328,10 @@ internal sealed class HostReporter(
         }
     }
 
-    /// <summary>Finds problems that would otherwise go unnoticed until the next restart.</summary>
+    /// <summary>
+    /// Detects files that were deleted, replaced or truncated while the server was running, which would otherwise go unnoticed until the
+    /// next restart.
+    /// </summary>
     private Problem? FindCorruption()
     {
         if (disk.FindReplaced() is { } replaced)

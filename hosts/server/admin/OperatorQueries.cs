@@ -2,7 +2,7 @@ using Quorate.Kernel.Scans;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Answers the commands of an operator on this machine.</summary>
+/// <summary>Answers the administrative queries that arrive on the control socket.</summary>
 internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, StatusCollector collector)
 {
     /// <summary>The maximum number of rows in a ranking.</summary>
@@ -21,7 +21,7 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
     /// <inheritdoc cref="StatusCollector.Examine"/>
     public Task<NewcomerStatus> Examine(ServerId id) => collector.Examine(id);
 
-    /// <summary>Ranks the sessions whose id or address contains a text.</summary>
+    /// <summary>Ranks the sessions whose id or client address contains <paramref name="search"/>.</summary>
     /// <exception cref="InvalidOperationException">The member serves no reads.</exception>
     public async Task<SessionRanking> RankSessions(SessionOrder order, int count, string search)
     {
@@ -30,7 +30,10 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
         return scan.Take();
     }
 
-    /// <summary>Ranks the subtrees at and below a path, regardless of their ACLs. There are none if the path has no znode.</summary>
+    /// <summary>
+    /// Ranks the subtrees at and below the path <paramref name="top"/>, regardless of their ACLs. The ranking is empty if that znode does
+    /// not exist.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The member serves no reads.</exception>
     public async Task<SubtreeRanking> RankSubtrees(SubtreeOrder order, int count, string top)
     {
@@ -39,18 +42,23 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
         return scan.Take();
     }
 
-    /// <summary>Returns whether the server serves clients as a part of a majority.</summary>
+    /// <summary>
+    /// Returns whether the server is serving clients normally, that is, it has joined the cluster and is not in read-only mode.
+    /// </summary>
     public Task<bool> Serves() => queries.Ask(static server =>
         server is { State: ServerState.Serving, ServesReads: true, IsJoiner: false, Admin.Mode: not "read-only" });
 
-    /// <summary>Asks the cluster to stop all writes. Returns whether this member has applied the stop.</summary>
+    /// <summary>
+    /// Asks the cluster to stop accepting writes. Returns whether writes are already stopped on this member; callers repeat the request
+    /// until they are.
+    /// </summary>
     public Task<bool> StopWrites()
     {
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.StopWrites));
         return queries.Ask(static server => server.WritesAreStopped);
     }
 
-    /// <summary>Reports the requests of the clients regularly, until it is cancelled.</summary>
+    /// <summary>Passes a sample of client request statistics to <paramref name="report"/> every second, until canceled.</summary>
     public async Task Watch(Func<TrafficSample, Task> report, CancellationToken cancel)
     {
         var counts = new RequestCounts();
@@ -76,7 +84,8 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
     }
 
     /// <summary>
-    /// Returns an error if the data directory has moved. Attempting a snapshot then would fail and block all further disk writes.
+    /// Returns an error message if the data directory has been moved or deleted; otherwise null. A backup checks this first, because its
+    /// snapshot would fail and block all further disk writes.
     /// </summary>
     public string? FindMovedFolder() => Directory.Exists(folder.Path) ? null : folder.FindLost();
 
@@ -95,14 +104,16 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
         return (now, new((now.At - last.At).TotalSeconds, reads, writes, server.SessionCount, server.ConnectionCount, clients, paths));
     }
 
-    /// <summary>Returns the requests since the last sample. If the statistics were reset in between, it returns those since then.</summary>
+    /// <summary>
+    /// Returns the request count and latency since the previous sample, or since the statistics were reset if that happened later.
+    /// </summary>
     private static RequestTimes Difference(in LatencySummary now, in LatencySummary last)
     {
         var (count, total) = now.Count < last.Count ? (now.Count, now.Total) : (now.Count - last.Count, now.Total - last.Total);
         return new(count, count == 0 ? 0 : total.TotalMilliseconds / count, now.P99.TotalMilliseconds);
     }
 
-    /// <summary>The statistics of all requests up to a moment.</summary>
+    /// <summary>The cumulative read and write statistics at one point in time.</summary>
     private readonly record struct Totals(Instant At, LatencySummary Reads, LatencySummary Writes)
     {
         public static Totals Of(Server server)

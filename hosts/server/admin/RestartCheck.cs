@@ -4,10 +4,13 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The comparison of a running server with the configuration that its next start would read.</summary>
+/// <summary>
+/// Checks whether a running server could restart safely, by comparing its current options (<c>now</c>) with the configuration that a
+/// restart would read (<c>next</c>).
+/// </summary>
 internal sealed class RestartCheck(ServerOptions now, ServerOptions next, MemberList? list)
 {
-    /// <summary>Reads the certificates and secrets, as a server does at its start.</summary>
+    /// <summary>Validates the certificate and secret files by loading them as startup does. Throws if one is unusable.</summary>
     public static void ReadSecurityFiles(ServerOptions options)
     {
         if (options.Tls is not null)
@@ -22,15 +25,21 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             _ = new PeerTls(options.Peers.Tls, options.Peers.VerifyHostNames);
     }
 
-    /// <summary>Reads the configuration again, and returns why a restart would refuse it, or null. It may block.</summary>
-    /// <remarks>The check gets the new options, and throws a <see cref="StartRefusedException"/> if they do not fit the data.</remarks>
+    /// <summary>
+    /// Rereads the configuration, and returns the problem that would make a restart fail, or null. This method may block.
+    /// </summary>
+    /// <remarks>
+    /// <paramref name="check"/> receives the new options, and throws a <see cref="StartRefusedException"/> if they are incompatible with
+    /// the server's data.
+    /// </remarks>
     public static Problem? FindRefusal(ServerOptions options, Action<ServerOptions> check)
     {
         try
         {
             if (options.ReadAgain?.Invoke() is not { } next)
                 return null;
-            // Reading a JAAS file would replace the Kerberos keys of this process.
+            // Validate the SASL settings separately, without loading them. Loading a JAAS file would replace the running server's Kerberos
+            // keys.
             ReadSecurityFiles(next with { Sasl = null });
             if (next.Sasl is { } sasl)
                 SaslAccounts.Check(sasl);
@@ -47,7 +56,10 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         }
     }
 
-    /// <summary>Returns whether a restart would read a value from other files, in another way, or not at all. It may block.</summary>
+    /// <summary>
+    /// Returns whether the configuration for the given certificate or secret has changed since startup, so that a restart would load it
+    /// from different files, with different settings, or not at all. This method may block.
+    /// </summary>
     public static bool IsSuperseded(Reloadable value, ServerOptions options)
     {
         try
@@ -70,9 +82,13 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         };
     }
 
-    /// <summary>Checks that the configuration fits the machine, the member list and the links, if any. It may block.</summary>
+    /// <summary>
+    /// Checks that the new configuration is compatible with this machine, the stored member list and the connected members. This method may
+    /// block.
+    /// </summary>
     /// <returns>
-    /// A problem if the peer port would move away from an address that members use, which may be intended; otherwise null.
+    /// A problem if the peer port would stop listening on an address that other members connect to; otherwise null. This case does not
+    /// throw, because the move may be intended.
     /// </returns>
     /// <exception cref="StartRefusedException">The server would not start, or the other members would refuse it.</exception>
     public Problem? Verify(PeerLinks? links, params IEnumerable<MemberStatus> others)
@@ -83,7 +99,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return null;
 
-        // Making the same change on all members may not help: they may reject each other for the same reason.
+        // The message does not advise making the same change on all members, because they might then reject each other's credentials too.
         if (FindRefusedCredential(links, before, after, others) is { } fault)
             throw new StartRefusedException($"With the new configuration, the other members would reject this server: {fault}. "
                 + "Undo the change, or fix the cause. To roll out a change to all members, see hosts/docs/operating/security.md.");
@@ -93,8 +109,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     }
 
     /// <summary>
-    /// Returns the server lines with new addresses that a restart would use. They are ignored while the member list determines the
-    /// addresses.
+    /// Returns the server lines of the new configuration whose peer addresses should be tested before a restart. After a reconfig there are
+    /// usually none, because addresses then come from the stored member list instead of the server lines.
     /// </summary>
     public IEnumerable<EnsembleMember> LinesToProbe(Func<ServerId, bool> isLinked)
     {
@@ -110,13 +126,16 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             if (line.Id != now.Settings.Id)
                 return isChanged && isLinked(line.Id);
 
-            // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
+            // Probe this server's own line even if it is unchanged, when the server listens on all addresses. Binding then succeeds despite
+            // a wrong host name, and as leader the server would write that name into the member list.
             var listensOnAll = next.Peers?.Listen.Host is null;
             return !HasAddress(list.Members, line) && (isChanged || listensOnAll);
         }
     }
 
-    /// <summary>Finds each way in which clients would lose a port.</summary>
+    /// <summary>
+    /// Returns a problem for each configuration change that would cut clients off from the plaintext or TLS client port after a restart.
+    /// </summary>
     public IEnumerable<Problem> LostClientPorts(bool hasRemoteMembers) =>
     [
         .. RestartRules.CheckClientPort(
@@ -127,7 +146,10 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     private bool WouldBeForeign(MemberList stored) =>
         ForeignListRule.IsForeign(next.Settings, [.. stored.Members.Select(static it => new Member(it.Id, it.PeerAddress))]);
 
-    /// <summary>Returns the settings that decide which certificates are read, and whether they can be used. Compare by Equals.</summary>
+    /// <summary>
+    /// Returns a tuple of the TLS settings that determine which certificates are loaded and whether they are usable. Compare two results
+    /// with Equals to detect a change.
+    /// </summary>
     private static object? SourceOf(TlsOptions? tls)
     {
         if (tls is null)
@@ -152,13 +174,16 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
     private static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
 
-    /// <summary>Tests changed TLS settings against the connected members.</summary>
+    /// <summary>
+    /// If the peer TLS settings may have changed, makes a test connection to each connected member with the new settings, and throws if one
+    /// fails.
+    /// </summary>
     private static void VerifyTlsWithMembers(PeerLinks links, PeerOptions before, PeerOptions after)
     {
         if (after.Tls is null || after.DialsPlain)
             return;
 
-        // Unwatched files may have new contents even though their paths are unchanged.
+        // If the certificate files are not reloaded automatically, a restart may load new contents even though the settings are unchanged.
         var mayDiffer = before.Tls?.WatchesFiles == false || !Demands(before).Equals(Demands(after));
         if (!mayDiffer)
             return;
@@ -226,7 +251,10 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             !HostName.IsLoopback(address.Host ?? "") && IPAddress.IsLoopback(address.Found![0]);
     }
 
-    /// <summary>Says why the other members would refuse the next secret or certificate, as the end of a sentence; or null.</summary>
+    /// <summary>
+    /// Returns why the other members would reject the secret or certificate in the new configuration, as a clause for an error message;
+    /// null if they would accept it.
+    /// </summary>
     private string? FindRefusedCredential(PeerLinks links, PeerOptions before, PeerOptions after, IEnumerable<MemberStatus> others)
     {
         var present = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
@@ -243,7 +271,10 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             other.Host?.Settings is { } settings && SharedSettings.Connects(now, settings) && !SharedSettings.Connects(next, settings);
     }
 
-    /// <summary>Checks the certificate against the server line, from which a restart takes the host until the first reconfig.</summary>
+    /// <summary>
+    /// Checks that the peer certificate is valid for the host in this server's own server line. The check applies only before the first
+    /// reconfig, after which a restart takes the host from the stored member list.
+    /// </summary>
     private void VerifyOwnHost(PeerOptions after)
     {
         if (after.Tls is null || list is not { IsReconfigured: false })
@@ -257,7 +288,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     }
 
     /// <remarks>
-    /// Probing cannot detect this: a 0.0.0.0 line has no address to probe, and a server bound to all addresses answers on any of them.
+    /// A test connection cannot detect that a restart would move the peer port: a server line with 0.0.0.0 has no address to test, and a
+    /// running server that is bound to all addresses answers on any of them.
     /// </remarks>
     private Problem? FindMovedPeerPort(PeerLinks links, ListenAddress[] changed)
     {

@@ -5,8 +5,14 @@ internal static class SharedSettings
 {
     private const int TextLengthMax = 512;
 
-    /// <summary>Returns a server's values by their <see cref="SettingIds"/>. Without TLS or SASL, their details are missing.</summary>
-    /// <remarks>The endpoints for clients count only if members run on other machines. Otherwise pass none.</remarks>
+    /// <summary>
+    /// Returns the settings that members compare with each other, keyed by configuration key or <see cref="SettingIds"/>. TLS and SASL
+    /// details are omitted if those features are off.
+    /// </summary>
+    /// <remarks>
+    /// Pass the client endpoints in <paramref name="forClients"/> only if some members run on other machines. Otherwise pass an empty list,
+    /// so that client listen addresses are not compared.
+    /// </remarks>
     public static Dictionary<string, string> Of(ServerOptions options, IEnumerable<Reloadable> files, IReadOnlyList<IPEndPoint> forClients)
     {
         var own = options.Settings;
@@ -68,8 +74,8 @@ internal static class SharedSettings
             }
         var secrets = files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(options.Peers?.Secret);
         all[SettingIds.AcceptedSecrets] = List(secrets.Accepted.Select(static secret => Hash([Convert.ToHexString(secret)])));
-        // Also compare the credential that a member presents. A rotation ends by removing the old secret or CA, which disconnects any
-        // member that still uses it.
+        // Compare the credential that each member presents, and not just those that it accepts. A rotation ends by removing the old secret
+        // or CA, which disconnects any member that still presents the old credential.
         all[SettingIds.OwnSecret] = Hash([Convert.ToHexString(secrets.Own)]);
         foreach (var file in files)
             if (file is Reloadable<TlsCertificates> { Current: { } certificates })
@@ -81,7 +87,10 @@ internal static class SharedSettings
         return all.ToDictionary(static it => it.Key, static it => Text(it.Value));
     }
 
-    /// <summary>Whether each of two members accepts the other's kind of connection: with sslQuorum or without.</summary>
+    /// <summary>
+    /// Whether a server with <paramref name="options"/> and a member with the settings <paramref name="other"/> can connect: either they
+    /// agree on sslQuorum, or both enable portUnification.
+    /// </summary>
     public static bool Connects(ServerOptions options, Dictionary<string, string> other)
     {
         var own = Of(options, [], []);
@@ -102,7 +111,10 @@ internal static class SharedSettings
             all[SettingIds.PinnedCertificate] = true;
     }
 
-    /// <summary>Formats a value. A long one, such as hundreds of rules for principals, would not fit into a report.</summary>
+    /// <summary>
+    /// Formats a setting's value. A long value, such as hundreds of Kerberos name rules, is replaced by its hash, so that it fits in the
+    /// report sent to other members.
+    /// </summary>
     private static string Text(object? value) => value switch
     {
         true => "true",

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Gathers status facts from the kernel, the members and the machine, and runs the status rules on them.</summary>
+/// <summary>
+/// Builds the result of quorate status: collects the state of the kernel, the other members and this machine, and applies the health rules
+/// to find problems.
+/// </summary>
 internal sealed class StatusCollector(
     KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, HostReporter host, ServerOptions options,
     ServerListeners listeners, PeerLinks? links, FileReloader files)
@@ -11,8 +14,11 @@ internal sealed class StatusCollector(
     private readonly Lock _gate = new(), _examining = new(), _rereading = new();
     private Task<ServerStatus>? _status;
 
-    /// <summary>Returns the state of the server and of its ensemble.</summary>
-    /// <remarks>Concurrent callers share one inquiry, because a second one would discard the answers to the first.</remarks>
+    /// <summary>Returns the status of this server and its cluster.</summary>
+    /// <remarks>
+    /// Concurrent callers share one round of status requests to the members, because starting a second round would discard the responses to
+    /// the first.
+    /// </remarks>
     public Task<ServerStatus> Status()
     {
         lock (_gate)
@@ -23,7 +29,10 @@ internal sealed class StatusCollector(
         }
     }
 
-    /// <summary>Returns why no server with an id can be reached at a peer address; null if one can.</summary>
+    /// <summary>
+    /// Makes a test connection to server <paramref name="id"/> at the given peer address. Returns the reason if that fails, or null on
+    /// success.
+    /// </summary>
     public async Task<ProbeFailure?> Probe(ServerId id, string address)
     {
         if (links is null)
@@ -36,7 +45,10 @@ internal sealed class StatusCollector(
         return await probe is { } failure ? new(failure.Why, failure.Remedy, failure.Fault) : null;
     }
 
-    /// <summary>Asks a connected server for its disks and settings. It need not be a member.</summary>
+    /// <summary>
+    /// Asks the connected server <paramref name="id"/> for its disk health and access control settings, to decide whether it can be added
+    /// to the cluster. It need not be a member yet.
+    /// </summary>
     public async Task<NewcomerStatus> Examine(ServerId id)
     {
         await Ask(id, server => links?.IsLinked(id) != true || server.HostReportOf(id) is not null);
@@ -45,10 +57,16 @@ internal sealed class StatusCollector(
         return new(isStuck, SettingRules.FindOtherAccess(SharedSettings.Of(options, [], []), report?.Settings));
     }
 
-    /// <summary>Waits with a timeout for work that may hang, so that a command does not conclude that this server is frozen.</summary>
+    /// <summary>
+    /// Returns whether <paramref name="work"/> completes within the timeout. Bounding such waits lets the server respond in time, so that
+    /// the operator's command does not report the whole server as hung.
+    /// </summary>
     private static async Task<bool> EndsIn(TimeSpan timeout, Task work) => await Task.WhenAny(work, Task.Delay(timeout)) == work;
 
-    /// <summary>Runs work that can hang. While it hangs, later calls return immediately, so that they need no more threads.</summary>
+    /// <summary>
+    /// Runs <paramref name="work"/> on its own thread, and returns <paramref name="ifLate"/> if it times out. While an earlier call is
+    /// still hung, later calls return that fallback immediately, so that blocked threads do not pile up.
+    /// </summary>
     private static async Task<T> InTime<T>(Lock running, TimeSpan timeout, T ifLate, Func<T> work)
     {
         var result = HostConnector.OnOwnThread(() =>
@@ -69,24 +87,32 @@ internal sealed class StatusCollector(
 
     private Task AskMembers() => Ask(default, static server => server.ReportEnsemble().IsComplete);
 
-    /// <summary>Asks a server for its state, or all members for 0. Waits for the answers, up to a timeout.</summary>
+    /// <summary>
+    /// Requests the status of server <paramref name="id"/>, or of all members if the id is 0. Waits until <paramref name="hasAnswers"/>
+    /// returns true or a timeout expires.
+    /// </summary>
     private async Task Ask(ServerId id, Func<Server, bool> hasAnswers)
     {
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.AskMembers, [id.Value]));
-        // The first query may run at the end of a batch that began before the request, and would see the former answers.
+        // Use an empty query as a barrier. The first query may run before the kernel has processed the request above, and would then see
+        // the responses to the previous status request.
         await queries.Ask(static _ => true);
         var begun = SystemClock.Instant();
         while (!await queries.Ask(hasAnswers) && SystemClock.Instant() - begun < AnswerTimeout)
             await Task.Delay(LookInterval);
     }
 
-    /// <summary>Asks all members, and again if their first answers were premature.</summary>
+    /// <summary>
+    /// Requests every member's status. Asks a second time if the first responses may be stale, because connections were still being
+    /// established or an election finished in the meantime.
+    /// </summary>
     private async Task CollectAnswers()
     {
         await AskMembers();
         var first = await queries.Ask(static server => server.ReportEnsemble());
         var isEarly = first.IsComplete && first.Members.Any(it => NotReaching(it.Member, first) is [_, ..]);
-        // The other members reach a member only a moment after it has connected.
+        // Some member has not yet been reached by all the others. That is normal just after it has connected, so wait briefly and ask
+        // again.
         if (isEarly)
             await Task.Delay(ProbeTimeout);
 
@@ -110,7 +136,8 @@ internal sealed class StatusCollector(
         status = status with { Members = await Task.WhenAll(explained.Select(member => WithLink(member, list))) };
         var awaited = await FindAwaited(report);
 
-        // Skip the peer checks on a disconnected member: its configuration change may be the fix.
+        // If this server is connected to no other member, do not check its edited configuration against its peers. The edit may be what
+        // fixes the connection.
         var others = status.Members.Where(member => member.Id != status.Id).ToList();
         var linked = others.Exists(static member => member.IsConnected) ? links : null;
         var (next, ofMachine) = await CheckRestart(own.Problems!, list, linked, others);
@@ -136,7 +163,8 @@ internal sealed class StatusCollector(
             .. CapacityRules.CheckClients(status.Members),
             CapacityRules.CheckLossOfMember(status.Members),
             isStopped ? EnsembleRules.WritesStopped() : null,
-            // With a problem on this machine, the configuration may not have been read again.
+            // Compare the server lines with the member list only if this machine has no other problem. Such a problem may have prevented
+            // rereading the configuration, so the lines could be stale.
             ofMachine.Count == 0 ? AtThisServer(FindOutdatedLines(next, list)) : null,
             AtThisServer(EnsembleRules.CheckWantedMembers(status, host.Autopilot?.LastRead)),
             AtThisServer(host.DroppedAuditLines),
@@ -158,23 +186,30 @@ internal sealed class StatusCollector(
         return disagreement is null ? null : SettingRules.LinesDiffer(disagreement);
     }
 
-    /// <summary>Removes what only members may know of each other, such as the hashes of secrets.</summary>
+    /// <summary>
+    /// Strips the fields that members exchange internally and that must not appear in the status output, such as hashes of secrets.
+    /// </summary>
     private static MemberStatus WithoutInternals(MemberStatus member) =>
         member.Host is null ? member : member with { Host = member.Host with { Settings = null, Contacts = null, Attempts = null } };
 
     private Problem? AtThisServer(Problem? problem) => problem is null ? null : problem with { Member = options.Settings.Id.Value };
 
-    /// <summary>Reads the files, looks up the names and tries the links again.</summary>
+    /// <summary>
+    /// Reloads changed certificate and secret files, resolves the listeners' host names, and retests the peer connections, so that the
+    /// status is current.
+    /// </summary>
     private async Task Refresh(EnsembleReport report)
     {
-        // A restart may follow immediately, and would use the files as they are now.
+        // Reload changed files now. The operator may restart the server right after this status check, and the restart would use their
+        // current contents.
         await Task.Factory.StartNew(
             () => files.ReadChanged(isRequested: false), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         await EndsIn(ProbeTimeout, host.CheckNames());
         if (links is null)
             return;
 
-        // A link outlives a change of the firewall or of a certificate, and either side may have opened it.
+        // Test a new connection to each member. An existing connection does not prove that this server could reconnect: it survives
+        // firewall and certificate changes, and the other member may have opened it.
         var confirmations = report.Members.Where(static it => it.State is not null).Select(it => links.Confirm(it.Member.Id));
         await EndsIn(ProbeTimeout + PeerOptions.HandshakeTimeout, Task.WhenAll(confirmations));
     }
@@ -202,7 +237,8 @@ internal sealed class StatusCollector(
         var next = options;
         Problem? forPeers = null, forClients = null;
 
-        // Skip the check if a file was already rejected: it would report the same file with less useful advice.
+        // Skip the restart check if reloading has already rejected a certificate or secret file. The check would report the same file
+        // again, with less useful advice.
         var hasRefusedFile = files.Values.Any(static value => value is { Refusal.MayBePlanned: false, IsSuperseded: false });
         if (!hasRefusedFile && !present.Any(RestartRules.PreventsCheck))
         {
@@ -237,7 +273,10 @@ internal sealed class StatusCollector(
         return failure is null ? null : RestartRules.WrongLine(line, failure.Why, isOwn: line.Id == options.Settings.Id);
     }
 
-    /// <summary>Compares the certificate for clients that a restart would read with the one in use.</summary>
+    /// <summary>
+    /// Returns a problem if the certificates that a restart would load for the TLS client port are not a safe replacement for those in use;
+    /// otherwise null.
+    /// </summary>
     private Problem? FindChangedCertificate(ServerOptions next)
     {
         var inUse = files.Values.OfType<Reloadable<TlsCertificates>>()
@@ -265,8 +304,8 @@ internal sealed class StatusCollector(
         if (!PeerAddress.TryParse(contact ?? "", out var address))
             return member;
 
-        // Probe again, because that server may have started or stopped since the last connection attempt. Fall back to the link's failure,
-        // because probes do not check the secret.
+        // Make a new test connection, because the member may have started or stopped since the last attempt. If the probe finds nothing,
+        // use the last failure of the real peer link, because a probe does not check the peer secret.
         var probe = links.Probe(id, address);
         var isProbed = await EndsIn(ProbeTimeout, probe);
         var found = isProbed ? await probe : null;
@@ -276,7 +315,8 @@ internal sealed class StatusCollector(
         if (takesPart)
             return member;
 
-        // A refused connection fails fast, so it cannot explain a pending probe. An unresponsive machine or DNS server can.
+        // If the probe timed out, the link's last failure may explain why, such as an unresponsive machine or DNS server. An earlier
+        // "connection refused" is outdated, because it would have made the probe fail quickly.
         var explainsSilence = !isProbed && failure is { Error: not SocketError.ConnectionRefused };
         var isFailureCurrent = found is not null || explainsSilence;
         if (failure is not null && isFailureCurrent)
@@ -288,7 +328,8 @@ internal sealed class StatusCollector(
     {
         var hosts = report.Members.ToDictionary(
             static it => it.Member.Id, it => it.Member.Id == report.Id ? host.WithContacts(own) : HostReporter.Parse(it.HostReport.Span));
-        // The kernel still counts a voter that no client can reach, or whose disk has hung without a write revealing it yet.
+        // The kernel's count of survivable failures includes voters whose client port is closed, or whose disk is stuck although no write
+        // has revealed it yet. Count those voters, to subtract them below.
         var unusable = report.Members.Count(it => IsServingVoter(it) && IsUnusable(hosts[it.Member.Id]));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         var twin = report.Members.LastOrDefault(static it => it.SharesDiskIdWith is not null);
@@ -323,7 +364,7 @@ internal sealed class StatusCollector(
                 Host = hosts[member.Member.Id],
                 SendsOlderFormat = member.SendsOlderFormat,
                 Mode = member.State?.Mode,
-                // The answers are not from the same moment, so a member can seem to be ahead of the leader.
+                // Clamp the lag at 0. Members respond at different times, so a follower can appear to be ahead of the leader.
                 Lag = member.State is { } state && newest is { } last ? Math.Max(0, (long)(last - state.Applied.Value)) : null,
                 Connections = member.State?.Connections,
                 DiskBytes = member.State?.DiskBytes,
@@ -342,7 +383,9 @@ internal sealed class StatusCollector(
         return machine.IsStuck() || lacksClientPort;
     }
 
-    /// <summary>Returns the ids of the other members that have not reached a member; null if its contact address is unknown.</summary>
+    /// <summary>
+    /// Returns the ids of the members that have not managed to connect to <paramref name="member"/>; null if its peer address is unknown.
+    /// </summary>
     private int[]? NotReaching(EnsembleMember member, EnsembleReport report)
     {
         if (links?.ContactOf(member) is not { } contact)

@@ -1,14 +1,20 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Reports threats to this server's data in the log and as a metric, in case nobody runs quorate status in time.</summary>
+/// <summary>
+/// Reports storage problems that put this server's data at risk, in the log and as a metric, so that they are noticed even if nobody runs
+/// quorate status.
+/// </summary>
 internal sealed class StorageAlarm(ServerId id, ILogger log)
 {
     private volatile string[] _codes = [];
 
-    /// <summary>The number of such problems at the last examination.</summary>
+    /// <summary>The number of storage problems that the last disk check found.</summary>
     public int Count => _codes.Length;
 
-    /// <summary>Logs the problems that have begun or ended. It compares codes, since a text changes with the free space.</summary>
+    /// <summary>
+    /// Logs the storage problems that have appeared or been resolved since the last call. Problems are compared by code, because their text
+    /// can change with the amount of free space.
+    /// </summary>
     public void Update(HostStatus status)
     {
         var threats = DiskRules.FindThreats(id.Value, status);

@@ -1,8 +1,12 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Detects a wrong server id: this is another member's machine, but binding to all addresses would still succeed.</summary>
+/// <summary>
+/// Detects that the configured server id does not match this machine, which the server lines assign to a different member. A server that
+/// listens on all addresses gets no bind error to reveal this mistake.
+/// </summary>
 /// <remarks>
-/// With a copy of a member's data directory, the server would take that member's place and leave the original disk outdated.
+/// If such a server ran on a copy of a member's data directory, it would take that member's place in the cluster, and the real member's
+/// disk would become outdated.
 /// </remarks>
 /// <param name="Text">What is wrong, and what to do.</param>
 /// <param name="MayBeTransient">
@@ -10,7 +14,10 @@ namespace Quorate.Hosts.Embedded;
 /// </param>
 internal sealed record WrongId(string Text, bool MayBeTransient)
 {
-    /// <summary>Looks up the hosts of the server lines; null if they fit the id. It can wait for a name server.</summary>
+    /// <summary>
+    /// Resolves the hosts in the server lines, and returns an error if this machine matches another member's line but not its own;
+    /// otherwise null. This method may block on DNS.
+    /// </summary>
     public static WrongId? Find(ServerOptions options)
     {
         if (options.Peers?.Listen is not { Host: null } listen)

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The output of the four-letter word conf, with the names and the order of ZooKeeper.</summary>
+/// <summary>Builds the response to the four-letter command conf, with the same key names and order as ZooKeeper.</summary>
 internal static class ConfCommand
 {
     /// <summary>Returns the lines, in the form key=value. The kernel fills in the current sizes of the directories.</summary>
@@ -23,7 +23,7 @@ internal static class ConfCommand
         .. Member(options, own),
     ];
 
-    /// <summary>Returns whether the lines name two different directories.</summary>
+    /// <summary>Returns whether dataLogDir is a different directory from dataDir.</summary>
     public static bool HasJournalDirectory(ServerOptions options) =>
         Path.TrimEndingDirectorySeparator(DataDirectory(options)) != Path.TrimEndingDirectorySeparator(LogDirectory(options));
 

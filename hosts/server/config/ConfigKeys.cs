@@ -1,12 +1,14 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The configuration keys that Quorate supports, with their readers.</summary>
+/// <summary>The configuration keys that Quorate supports, each with the function that parses and applies its value.</summary>
 internal static class ConfigKeys
 {
     private const int Day = 86_400_000;
     private const long BytesMax = 24L << 30;
 
-    /// <summary>Quorate's own keys for limits. <see cref="Limits"/> says what happens at each of them.</summary>
+    /// <summary>
+    /// The Quorate-specific keys that set resource limits. <see cref="Limits"/> documents what happens when each limit is reached.
+    /// </summary>
     private static readonly ConfigKey[] OwnLimits =
     [
         Limit("quorate.maxStateBytes",
@@ -125,7 +127,7 @@ internal static class ConfigKeys
         new("fsync.warningthresholdms", "threshold in milliseconds for logging a flush as slow (1000)",
             static (d, v) => d.SlowFlush = v.Number(0, int.MaxValue, "milliseconds")),
         Setting("4lw.commands.whitelist", "comma-separated four-letter words to enable; * for all (srvr)",
-            // As in ZooKeeper, where zkServer.sh needs srvr.
+            // Always add srvr to a non-empty list, as ZooKeeper does because zkServer.sh depends on it.
             static (s, v) => s with { FourLetterWordsAllowed = v.List() is [_, ..] words ? [.. words.Union(["srvr"])] : [] }),
         new("admin.enableServer", "true: opens the admin HTTP port, admin.serverPort (false, or true if that port is set)",
             static (d, v) => d.Http.EnableServer = v.Boolean()),
@@ -253,7 +255,7 @@ internal static class ConfigKeys
 
     private static readonly Dictionary<string, ConfigKey> ByName = Honoured.ToDictionary(static key => key.Name, StringComparer.Ordinal);
 
-    /// <summary>Returns the supported key with a name; null if there is none.</summary>
+    /// <summary>Returns the supported key with the given name; null if there is none.</summary>
     public static ConfigKey? Find(string name) => ByName.GetValueOrDefault(name);
 
     private static ConfigKey Limit(

@@ -1,13 +1,16 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>A value of a configuration key. Its methods throw with a one-line message if the key does not allow the value.</summary>
+/// <summary>
+/// One configuration setting: its key, its unparsed value, and where it was set. The parsing methods throw with a one-line error message if
+/// the value is invalid.
+/// </summary>
 /// <param name="Key">The key as ZooKeeper spells it, without the prefix zookeeper.</param>
 /// <param name="Value">The text of the value.</param>
 /// <param name="Origin">The source: a file with the line number, an environment variable, or an option.</param>
 /// <param name="Flaw">Why ZooKeeper would not apply this zoo.cfg line; null if it would.</param>
 internal sealed partial record ConfigValue(string Key, string Value, string Origin, string? Flaw = null)
 {
-    /// <summary>The path of the file that has the line; null for another source.</summary>
+    /// <summary>The path of the file that contains this setting; null if it comes from another source, such as the environment.</summary>
     public string? SourceFile { get; init; }
 
     public bool IsOnCommandLine { get; init; }
@@ -42,7 +45,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
 
     public bool YesOrNo() => OneOf("yes", "no") == 0;
 
-    /// <summary>Returns the index of the value in a list of words, ignoring case.</summary>
+    /// <summary>Returns the index of the value in <paramref name="words"/>, ignoring case. Throws if it is not one of them.</summary>
     public int OneOf(params ReadOnlySpan<string> words)
     {
         for (var i = 0; i < words.Length; i++)
@@ -51,7 +54,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         throw Refused("expected " + string.Join(" or ", words.ToArray()));
     }
 
-    /// <summary>Reads a text that is not empty.</summary>
+    /// <summary>Returns the value, which must not be empty; <paramref name="what"/> describes it in the error message.</summary>
     public string Text(string what) =>
         Value.Length > 0 && !Value.Contains('\0', StringComparison.Ordinal) ? Value : throw Refused($"expected {what}");
 
@@ -63,7 +66,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     /// <summary>The value as a file path; empty if it is not a valid path.</summary>
     public string FilePath => JavaPath.Contains('\0', StringComparison.Ordinal) ? "" : JavaPath;
 
-    // As in Java, the path of a JAAS file may follow a second "=", and may be a file: URL.
+    // Accept the same forms of a JAAS file path as Java does: key=path, key==path, and a file: URL.
     private string JavaPath =>
         !Key.EndsWith("login.config", StringComparison.Ordinal) ? Value
         : Value.TrimStart('=').Split(':', 2) is ["file", var path] ? Uri.UnescapeDataString(path is ['/', '/', '/', ..] ? path[2..] : path)
@@ -86,17 +89,20 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     /// <summary>Reads a comma-separated list. Trims the elements and omits empty ones.</summary>
     public string[] List() => Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>Creates the exception for this value.</summary>
-    /// <param name="allowed">The allowed values.</param>
+    /// <summary>Creates the exception that rejects this value, with a message that names the key and where it was set.</summary>
+    /// <param name="allowed">The rest of the message: which values are allowed, or how to fix the problem.</param>
     public StartRefusedException Refused(string allowed) => new($"{Origin}: {Key}={Shown} is not allowed: {allowed}."
         + (Value is "" && Key is not "…" ? " The value is empty. If you do not need the key, remove it." : ""));
 
-    /// <summary>The value for messages; hidden if the key, however it is spelled, is about a secret.</summary>
+    /// <summary>
+    /// The value as shown in messages. It is redacted if the key holds a secret, or looks like a misspelling of such a key.
+    /// </summary>
     public string Shown => SecretKey().IsMatch($"{Key} {ZooConfig.KeyLike(Key, allowsTypo: true)}") && !(NamesSecretFile && IsPath)
         && Value is not "" ? "…" : Secrets().Replace(Value, "…");
 
     /// <summary>
-    /// Whether the path or its parent directory exists. If not, the value may be a secret that was given instead of a file name.
+    /// Whether the value looks like a real path, because it or its parent directory exists. If not, the value may be a secret that was
+    /// given instead of a file name, and must not be printed.
     /// </summary>
     private bool IsPath => Path.Exists(Value) || Path.Exists(Path.GetDirectoryName(Value));
 
@@ -111,7 +117,10 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     [GeneratedRegex(@"password|superDigest|(?<!Master)Secret(File)?\b", RegexOptions.IgnoreCase)]
     private static partial Regex SecretKey();
 
-    /// <summary>Matches possible secrets inside a value: the value of an accidentally joined line, or the credentials in a URL.</summary>
+    /// <summary>
+    /// Matches the parts of a value to redact because they may be secrets: the value of a second setting that ended up on the same line, or
+    /// the credentials in a URL.
+    /// </summary>
     [GeneratedRegex(@"(?is)(?<=\w\s*=|(secret|password|superDigest)[\s:]).+|(?<=://|^\w+:(?![/\[])).+(?=@)")]
     private static partial Regex Secrets();
 }

@@ -8,7 +8,9 @@ internal sealed class EnsembleOptionsBuilder
 {
     private const int VotersMax = 32;
 
-    /// <summary>The largest size of all members' addresses together. They must fit into one block of the superblock.</summary>
+    /// <summary>
+    /// The maximum combined size of all members' addresses. The superblock file stores them, and they must fit in a single block.
+    /// </summary>
     private const int AddressBytesMax = 3000;
     private const int AddressBytesEach = 8;
 
@@ -29,7 +31,7 @@ internal sealed class EnsembleOptionsBuilder
     public ConfigValue? Founders { get; set; }
     public ConfigValue? OwnId { get; set; }
 
-    /// <summary>The line that turns the autopilot on; null if it is off.</summary>
+    /// <summary>The quorate.autopilot=true setting, kept for error messages; null if the autopilot is off.</summary>
     public ConfigValue? Autopilot { get; set; }
 
     /// <summary>The file from which the autopilot takes the members; null for none.</summary>
@@ -38,13 +40,16 @@ internal sealed class EnsembleOptionsBuilder
     /// <summary>This server's own line; null if there are no server lines, and before <see cref="Resolve"/>.</summary>
     public ServerLine? Own { get; private set; }
 
-    /// <summary>Whether <see cref="Own"/> is from the data folder, because the configuration has no line for this server.</summary>
+    /// <summary>
+    /// Whether <see cref="Own"/> was read from the member list in the data directory, because the configuration has no server line for this
+    /// server.
+    /// </summary>
     public bool IsOwnFromFolder { get; private set; }
 
-    /// <summary>Whether this server has links with other members.</summary>
+    /// <summary>Whether this server uses peer connections, as opposed to running standalone.</summary>
     public bool HasPeers { get; private set; }
 
-    /// <summary>The members for the kernel; empty in an ensemble of one.</summary>
+    /// <summary>The configured members, as passed to the kernel; empty for a standalone server.</summary>
     public IReadOnlyList<EnsembleMember> Members => HasPeers
         ? [.. _lines.Values.Select(
             line => new EnsembleMember(line.Id, IsReachable(line) ? line.PeerAddress : "", line.ClientAddress, line.IsObserver))]
@@ -58,9 +63,10 @@ internal sealed class EnsembleOptionsBuilder
             throw value.Refused($"member {line.Id} is defined twice, also in {_lines[line.Id.Value].Source.Origin}");
     }
 
-    /// <summary>Returns whether empty servers with these lines may start a new ensemble.</summary>
+    /// <summary>Returns whether this configuration allows servers with empty data directories to bootstrap a new cluster.</summary>
     /// <remarks>
-    /// The desired members may all be empty while the current members hold data, so the members file alone never allows bootstrapping.
+    /// The autopilot's members file allows bootstrapping only together with quorate.founders. The file may list only new, empty servers
+    /// while the current members still hold the data, and bootstrapping would then create a second cluster.
     /// </remarks>
     public bool MayFoundEnsemble()
     {
@@ -72,7 +78,7 @@ internal sealed class EnsembleOptionsBuilder
         return ids.ToHashSet().SetEquals(_lines.Keys);
     }
 
-    /// <summary>Returns the server lines as the wanted members of the autopilot. There must be a line.</summary>
+    /// <summary>Converts the server lines into the autopilot's desired membership. At least one server line must have been added.</summary>
     /// <exception cref="StartRefusedException">No ensemble can have these members.</exception>
     public Membership WantedMembers()
     {
@@ -91,7 +97,8 @@ internal sealed class EnsembleOptionsBuilder
     /// <param name="addNote">Receives notes about the configuration.</param>
     public void Resolve(string dataDir, string dataLogDir, Action<LogLevel, string> addNote)
     {
-        SecretText();   // validate on a standalone server too, or the mistake would surface only when members are added
+        // Validate the peer secret on a standalone server too. Otherwise a mistake would surface only when members are added.
+        SecretText();
         if (_lines.Count == 0)
         {
             if ((Autopilot ?? Founders) is { } key)
@@ -191,8 +198,8 @@ internal sealed class EnsembleOptionsBuilder
     private bool IsRemote(ServerLine line) => !line.IsLoopback && !(line == Own && line.IsUnspecified);
 
     /// <summary>
-    /// Whether other members can use the address of a line. If the line of this server has no such address, the other members tell it which
-    /// one they use.
+    /// Whether other members can connect to the address in the given server line, which is not the case for 0.0.0.0, for example. If this
+    /// server's own line is unusable, it learns its address from the other members.
     /// </summary>
     private bool IsReachable(ServerLine line) => !line.IsUnspecified && !(line == Own && line.IsLoopback && _lines.Values.Any(IsRemote));
 
@@ -263,7 +270,7 @@ internal sealed class EnsembleOptionsBuilder
     private static string DescribeId(string path) =>
         $"this server's id, the N in its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";
 
-    /// <summary>Returns the id that the key or the file myid gives this server; null if there is neither.</summary>
+    /// <summary>Returns this server's id from quorate.myId or the myid file; null if neither exists.</summary>
     private ServerId? ReadId(string dataDir)
     {
         if (OwnId is not { } key)
@@ -292,7 +299,8 @@ internal sealed class EnsembleOptionsBuilder
         }
         catch (StartRefusedException e) when (e.InnerException is UnauthorizedAccessException)
         {
-            FolderAccess.Check(dataDir, "dataDir");   // the whole folder may be another user's, with or without a myid
+            // If the whole data directory is inaccessible, for example because another user owns it, report that rather than blaming myid.
+            FolderAccess.Check(dataDir, "dataDir");
             if (!File.Exists(path))
                 throw;
             var file = DataFolder.Quoted(path);

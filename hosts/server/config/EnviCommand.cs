@@ -1,8 +1,9 @@
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// The output of the four-letter word envi after zookeeper.version. It has all names of ZooKeeper in the same order, since scripts search
-/// for them, and the version of .NET. Values that only Java has are given as not available, in ZooKeeper's spelling.
+/// Builds the lines that follow zookeeper.version in the response to the four-letter command envi. Scripts search for ZooKeeper's keys, so
+/// all of them appear in the same order, followed by the .NET version. Java-specific values are shown as ZooKeeper's placeholder
+/// &lt;NA&gt;.
 /// </summary>
 internal static class EnviCommand
 {

@@ -7,7 +7,9 @@ internal sealed class HttpOptionsBuilder
     private const int MetricsPortDefault = 7000;
     private const string Loopback = "127.0.0.1";
 
-    /// <summary>The options that a key sets directly, and the defaults of the others.</summary>
+    /// <summary>
+    /// The options that configuration keys set directly. <c>Build</c> adds the listen addresses, which depend on several keys.
+    /// </summary>
     public HttpOptions Options { get; set; } = new();
 
     public bool? EnableServer { get; set; }
@@ -21,7 +23,7 @@ internal sealed class HttpOptionsBuilder
     /// <summary>Whether the admin port is enabled. Setting only its address or port number also enables it.</summary>
     public bool IsAdminWanted => EnableServer ?? (ServerPort is not null || ServerAddress is not null);
 
-    /// <summary>Builds the options; null if none of the ports is wanted.</summary>
+    /// <summary>Builds the HTTP options; null if neither an HTTP port nor an OTLP endpoint is configured.</summary>
     public HttpOptions? Build(Action<LogLevel, string> addNote)
     {
         if (IsAdminWanted && ForceHttps is { } https)
@@ -33,7 +35,7 @@ internal sealed class HttpOptionsBuilder
             ? Address(MetricsPort ?? MetricsPortDefault, MetricsHost, "metricsProvider.httpPort", "metricsProvider.httpHost", addNote)
             : null;
         if (metrics is not null && metrics.IsSameAs(admin))
-            metrics = null;   // the port for commands has the metrics too
+            metrics = null;   // No separate listener is needed, because the admin port also serves metrics.
         return admin is null && metrics is null && Options.Otlp is null ? null : Options with { Admin = admin, Metrics = metrics };
     }
 

@@ -2,7 +2,9 @@ using System.IO.Enumeration;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The ZooKeeper keys that have no effect in Quorate, each with the reason for the log.</summary>
+/// <summary>
+/// The ZooKeeper configuration keys that have no effect in Quorate, each with the explanation that is logged if it is set.
+/// </summary>
 internal static class IgnoredKeys
 {
     private const string TimeoutKeys = "quorate.electionTimeout and quorate.heartbeat set how long members wait for each other";
@@ -15,7 +17,7 @@ internal static class IgnoredKeys
     private const string Throttle = "under overload the server stops reading from clients";
     private const string Cache = "replies come from memory, without a cache";
 
-    /// <summary>Names, in which * stands for any text, with their reasons.</summary>
+    /// <summary>Key patterns, in which * is a wildcard, each with the reason why matching keys are ignored. The first match wins.</summary>
     private static readonly (string Pattern, string Reason)[] All =
     [
         ("initLimit", TimeoutKeys),
@@ -110,7 +112,7 @@ internal static class IgnoredKeys
         ("test.*", "it is for ZooKeeper's own tests"),
     ];
 
-    /// <summary>Returns why a key has no effect; null if it is not one of these.</summary>
+    /// <summary>Returns why the given key has no effect in Quorate; null if it is not a known ignored key.</summary>
     public static string? Reason(string name) =>
         Array.Find(All, key => FileSystemName.MatchesSimpleExpression(key.Pattern, name, ignoreCase: false)).Reason;
 }

@@ -2,13 +2,18 @@ using System.Collections;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>A system property among the options for a JVM.</summary>
+/// <summary>A Java system property (-Dkey=value) found in JVM options.</summary>
 /// <param name="Setting">Its key, value and origin.</param>
-/// <param name="MayBeOfOtherProgram">Whether neither its key nor its origin shows that it is meant for a ZooKeeper.</param>
+/// <param name="MayBeOfOtherProgram">
+/// Whether the property may be meant for another Java program, because neither its key nor its source is specific to ZooKeeper.
+/// </param>
 internal sealed record JvmOption(ConfigValue Setting, bool MayBeOfOtherProgram);
 
-/// <summary>Finds the settings that ZooKeeper's scripts would give to its JVM.</summary>
-/// <remarks>The server does not use their values: only a shell can tell which lines of a script count, and what they mean.</remarks>
+/// <summary>Finds the system properties that ZooKeeper's startup scripts would pass to its JVM.</summary>
+/// <remarks>
+/// The server only checks these settings, so that none is lost silently. It never applies them, because only a shell can tell which lines
+/// of a script run, and what their values expand to.
+/// </remarks>
 internal static partial class JvmOptions
 {
     public const string Prefix = "zookeeper.";
@@ -21,26 +26,30 @@ internal static partial class JvmOptions
         "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS",
     ];
 
-    /// <summary>The variables that reach only a ZooKeeper.</summary>
+    /// <summary>The environment variables whose JVM options are passed only to ZooKeeper.</summary>
     private static readonly string[] OwnVariables =
         ["SERVER_JVMFLAGS", "JVMFLAGS", "ZOO_JVMFLAGS", "ZOOKEEPER_OPTS", "ZOOKEEPER_SERVER_OPTS", "HBASE_ZOOKEEPER_OPTS"];
 
     public static readonly string[] Variables = [.. OwnVariables, .. SharedVariables];
 
-    /// <summary>The scripts beside a zoo.cfg that ZooKeeper's own scripts run.</summary>
+    /// <summary>The files in the zoo.cfg directory that ZooKeeper's startup scripts source.</summary>
     private static readonly string[] Scripts = ["java.env", "zookeeper-env.sh", "environment"];
 
     /// <summary>The prefixes of the system properties that ZooKeeper's scripts set for its log and for JMX.</summary>
     private static readonly string[] LogAndJmxKeys = ["log.", "root.logger", "jmx.", "console."];
 
-    /// <summary>Returns the options in the environment, in the scripts beside a zoo.cfg, and in the files that these include.</summary>
+    /// <summary>
+    /// Returns the JVM options found in the given environment variables, in the scripts next to the given zoo.cfg, and in any files that
+    /// those variables and scripts include.
+    /// </summary>
     /// <exception cref="StartRefusedException">A file of ZooKeeper cannot be read.</exception>
     public static List<JvmOption> Find(IDictionary variables, string? config)
     {
         var folder = Path.GetDirectoryName(config) ?? "";
         var sources = new List<Source>();
 
-        // ZooKeeper's own sources come first, so that a file which both kinds include counts as ZooKeeper's.
+        // Read the ZooKeeper-specific variables and scripts first. Each file is read only once, so a file that a shared variable such as
+        // JAVA_OPTS also includes is still treated as ZooKeeper-specific.
         foreach (var name in OwnVariables)
             AddVariable(name, isShared: false);
         if (config is not null)
@@ -76,11 +85,11 @@ internal static partial class JvmOptions
         }
         catch (StartRefusedException) when (isShared)
         {
-            return "";   // a file that this server cannot read is meant for another program
+            return "";   // Assume that an unreadable file included by a shared variable, such as JAVA_OPTS, is meant for another program.
         }
     }
 
-    /// <summary>Returns the options that somebody has pasted into a line of the configuration.</summary>
+    /// <summary>Returns any -D options that were pasted into the given configuration line.</summary>
     public static IEnumerable<JvmOption> PastedInto(ConfigValue line) =>
         OptionsIn(new(line.Origin, $"{line.Key}={line.Value}", IsShared: false));
 
@@ -92,21 +101,25 @@ internal static partial class JvmOptions
         return HasPrefix(key) && !LogAndJmxKeys.Any(start => Bare(key).StartsWith(start, StringComparison.Ordinal));
     }
 
-    /// <summary>Whether ZooKeeper would use an option, although a line of its zoo.cfg gives the key another value.</summary>
+    /// <summary>
+    /// Whether ZooKeeper would use the value of the JVM <paramref name="option"/> even though the zoo.cfg <paramref name="line"/> sets the
+    /// same key to a different value.
+    /// </summary>
     public static bool Overrules(ConfigValue option, ConfigValue line)
     {
-        // A line of a zoo.cfg can set only the properties that begin with "zookeeper.".
+        // In ZooKeeper, zoo.cfg can set only the system properties that begin with "zookeeper.". For others, such as java.* and jute.*, the
+        // JVM option wins.
         var isPropertyOfJava = option.Key.Split('.')[0] is "java" or "javax" or "jdk" or "com" or "jute";
         if (!isPropertyOfJava || option.FilePath == line.FilePath)
             return false;
 
-        // Only a shell knows the folder in $DIR/jaas.conf, so the same name counts as the same file.
+        // A path such as $DIR/jaas.conf cannot be expanded without a shell, so assume that equal file names mean the same file.
         var hasVariable = option.Value.Contains('$', StringComparison.Ordinal);
         var namesSameFile = hasVariable && Path.GetFileName(option.Value) == Path.GetFileName(line.Value);
         return !namesSameFile;
     }
 
-    /// <summary>Returns a key without the prefix zookeeper.</summary>
+    /// <summary>Returns the given key without its "zookeeper." prefix, if it has one.</summary>
     public static string Bare(string key) => HasPrefix(key) ? key[Prefix.Length..] : key;
 
     /// <summary>Matches supported keys that can be omitted without making the server less secure.</summary>
@@ -134,7 +147,7 @@ internal static partial class JvmOptions
 
     private static IEnumerable<JvmOption> OptionsIn(Source source)
     {
-        // ZooKeeper's scripts turn this variable into a property.
+        // Treat ZOO_DATADIR_AUTOCREATE_DISABLE as -Dzookeeper.datadir.autocreate=false, as ZooKeeper's scripts do.
         var text = AutocreateVariable().Replace(source.Text, $"-D{Prefix}{NoAutocreate} ");
         foreach (Match property in Property().Matches(text))
         {
@@ -152,14 +165,16 @@ internal static partial class JvmOptions
 
     private static string WithoutQuoting(string word) => string.Concat(word.Split('"', '\'', '\\'));
 
-    /// <summary>Java's own properties for security and TLS. The entropy source (egd) is irrelevant here.</summary>
+    /// <summary>
+    /// Matches Java's own security and TLS properties, except java.security.egd, which only selects the JVM's entropy source.
+    /// </summary>
     [GeneratedRegex(@"^(jdk\.(tls|security|certpath)|(javax?|sun|com\.sun)\.(security|net\.ssl))\.(?!egd$)")]
     private static partial Regex JavaSecurityKey();
 
     [GeneratedRegex("""ZOO_DATADIR_AUTOCREATE_DISABLE=["']?\w""")]
     private static partial Regex AutocreateVariable();
 
-    /// <summary>-DKEY=VALUE or -DKEY, with the quotes of a shell anywhere in it.</summary>
+    /// <summary>Matches -DKEY=VALUE or -DKEY, allowing for shell quotes inside the option.</summary>
     [GeneratedRegex("""-["']?D(?<key>[\w."'\\-]+)(?:=["']?(?<value>[^\s"']*)|(?![^\s"']))""")]
     private static partial Regex Property();
 
@@ -169,10 +184,15 @@ internal static partial class JvmOptions
     [GeneratedRegex("""(?<![^\s;&|"'=])((\.|source)[ \t]+|@|-XX:VMOptionsFile=)["']?(\$(\(.*\)|[\w{}]+)"?/)?(?<path>[\w./+-]+)""")]
     private static partial Regex Include();
 
-    /// <summary>Comments, line continuations, and the options of zkCli.sh.</summary>
+    /// <summary>
+    /// Matches the script text to remove before searching for server options: comments, line continuations, and CLIENT_JVMFLAGS, which is
+    /// for zkCli.sh.
+    /// </summary>
     [GeneratedRegex("""^\s*#.*|\\\n|\bCLIENT_JVMFLAGS=("[^"]*"|'[^']*')""", RegexOptions.Multiline)]
     private static partial Regex NotForServer();
 
-    /// <summary>A variable or a file with options. It is shared if other programs than ZooKeeper read it too.</summary>
+    /// <summary>
+    /// An environment variable or file that contains JVM options. IsShared means that programs other than ZooKeeper read it too.
+    /// </summary>
     private sealed record Source(string Origin, string Text, bool IsShared);
 }

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The ports of a server according to the ensemble's member list, and where its configuration differs from that.</summary>
+/// <summary>
+/// Determines a server's listen addresses from its configuration and the cluster's member list, which takes precedence after a reconfig.
+/// Also describes where the two disagree.
+/// </summary>
 internal static class MemberListPorts
 {
     /// <summary>Returns the address on which other members connect.</summary>
@@ -9,13 +12,14 @@ internal static class MemberListPorts
         var configured = options.Peers!.Listen;
         if (Own(options, list) is not { } own || !PeerAddress.TryParse(own.PeerAddress, out var address))
             return configured;
-        // A server that listens on all addresses, or has its own name for the same host, keeps its host.
+        // Keep the configured listen host if the server listens on all addresses, or if the member list still names the same host as its
+        // server line. Only the port then comes from the member list.
         var keepsHost = configured.Host is null || IsSame(PeerHostOfLine(options, own.Id), address.Host);
         var host = keepsHost ? configured.Host : address.Host;
         return Listed(options, configured, host, address.Port, own);
     }
 
-    /// <summary>Returns the address for clients without encryption; null for none.</summary>
+    /// <summary>Returns the listen address of the plaintext client port; null if that port is disabled.</summary>
     public static ListenAddress? Clients(ServerOptions options, MemberList? list)
     {
         if (options.Clients is not { } configured)
@@ -25,7 +29,8 @@ internal static class MemberListPorts
         if (!ListenAddress.IsAny(address.Host))
             return Listed(options, configured, address.Host, address.Port, own);
 
-        // A listed line without a host, such as ;2181, must not open a port that clientPortAddress restricts.
+        // If the member list gives only a client port, as in ";2181", keep the configured clientPortAddress. Otherwise a deliberately
+        // restricted port would open on all addresses.
         var host = configured.Line is null ? configured.Host : configured.Restriction;
         return Listed(options, configured, host, address.Port, own);
     }
@@ -46,7 +51,10 @@ internal static class MemberListPorts
         return [.. addresses.OfType<ListenAddress>()];
     }
 
-    /// <summary>Whether <see cref="ServerListeners.BoundClients"/> is the client address of a server line.</summary>
+    /// <summary>
+    /// Whether <paramref name="bound"/>, a value of <see cref="ServerListeners.BoundClients"/>, matches the client address
+    /// <paramref name="listed"/> from a server line. Also true if the line has no client address.
+    /// </summary>
     public static bool IsBoundAt(string bound, string listed)
     {
         if (!PeerAddress.TryParse(listed, out var address) || IsSame(bound, address.ToString()))
@@ -54,7 +62,7 @@ internal static class MemberListPorts
         return ListenAddress.IsAny(address.Host) && bound.EndsWith($":{address.Port}", StringComparison.Ordinal);
     }
 
-    /// <summary>Whether another member uses a port, for clients or for members.</summary>
+    /// <summary>Whether any other member uses the given port number as its client or peer port.</summary>
     public static bool IsUsedByAnother(ServerOptions options, MemberList list, int port)
     {
         var others = list.Members.Where(member => member.Id != options.Settings.Id);
@@ -69,7 +77,8 @@ internal static class MemberListPorts
         if (!list.Members.Any(member => member.Id == options.Settings.Id))
             return null;   // differences are reported once this server has been added
         var file = options.ConfigFile ?? "the configuration";
-        if (options.Settings.MembersFile is not null)   // the autopilot resolves or reports differences from that file
+        // With a members file, check only the client port. The autopilot itself resolves or reports other differences from that file.
+        if (options.Settings.MembersFile is not null)
             return LineOf(options, options.Settings.Id) is { ClientAddress: "" } ? DescribeOtherClientPort(options, list, file) : null;
         var differences = FindDifferences(options, list, file);
         if (differences.Count == 0)
@@ -120,7 +129,8 @@ internal static class MemberListPorts
     }
 
     /// <summary>
-    /// Returns a member's line in the list and as configured; null if they agree. Client addresses are compared only if both are set.
+    /// Compares a member's entry in the member list with its configured server line. Returns both as text if they differ, or null if they
+    /// agree. Client addresses are compared only if both are set.
     /// </summary>
     private static (string Listed, string Configured)? FindDifference(ServerOptions options, EnsembleMember line, EnsembleMember member)
     {

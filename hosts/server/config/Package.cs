@@ -3,7 +3,8 @@ using System.Collections;
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// Deployment facts from the container image or the systemd unit. These variables are not configuration keys and override nothing.
+/// Describes how the server is deployed, from environment variables that the container image or the systemd unit sets. These variables are
+/// not configuration keys, and never override the operator's settings.
 /// </summary>
 /// <param name="ImageDataDir">The default of dataDir in the image; null outside of the image.</param>
 /// <param name="TemporaryFolders">The directories that are wiped when the container is replaced or the service stops.</param>
@@ -11,10 +12,12 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
 {
     public const string ImageDataDirVariable = "QUORATE_IMAGE_DATA_DIR", TemporaryFoldersVariable = "QUORATE_TEMPORARY_DIRS";
 
-    /// <summary>The variable with the place at which users of ZooKeeper's image mount their zoo.cfg.</summary>
+    /// <summary>The environment variable that holds the path where users of ZooKeeper's Docker image mount their zoo.cfg.</summary>
     public const string ImageConfigFileVariable = "QUORATE_IMAGE_CONFIG_FILE";
 
-    /// <summary>The variable with the folders of RuntimeDirectory=, which systemd deletes when the service stops.</summary>
+    /// <summary>
+    /// The environment variable in which systemd lists the unit's RuntimeDirectory= paths. It deletes them when the service stops.
+    /// </summary>
     private const string RuntimeFoldersVariable = "RUNTIME_DIRECTORY";
 
     public static readonly Package None = new(null, []);
@@ -31,10 +34,10 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
             (variables[name] as string ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
     }
 
-    /// <summary>Returns the zoo.cfg that is mounted into the image; null if there is none.</summary>
+    /// <summary>Returns the path of the zoo.cfg that is mounted into the container; null if there is none.</summary>
     /// <remarks>
-    /// Docker mounts a directory if the file is missing on the host, and an inaccessible directory can hide the file. The path is returned
-    /// in both cases, so that startup fails on reading it.
+    /// The path is also returned if it is inaccessible, or is a directory, which Docker mounts when the file is missing on the host.
+    /// Startup then fails on reading it, instead of silently running without the configuration.
     /// </remarks>
     public static string? FindConfigFile(IDictionary variables)
     {
@@ -44,7 +47,10 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
         return mayExist ? path : null;
     }
 
-    /// <summary>Checks that the data in a directory outlives the container or the service. Returns a warning if that is in doubt.</summary>
+    /// <summary>
+    /// Checks that data in the given directory survives replacing the container or stopping the service. Returns a warning if the data may
+    /// be lost; otherwise null.
+    /// </summary>
     /// <exception cref="StartRefusedException">The folder is a temporary one.</exception>
     public string? Check(string key, string folder)
     {

@@ -6,7 +6,9 @@ internal static class ProtectiveKeys
     private const string OneVote = "every participant has one vote in Quorate, so the quorum would change. "
         + "Remove all group and weight lines. Configure non-voting members as observers, as in server.4=host:2888:3888:observer";
 
-    /// <summary>Returns what to do if the value of a key cannot be ignored, and otherwise null.</summary>
+    /// <summary>
+    /// Decides whether an unsupported setting is safe to ignore. Returns null if so, and otherwise the advice for the error message.
+    /// </summary>
     private delegate string? Rule(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options);
 
     private static readonly Dictionary<string, Rule> All = new()
@@ -64,7 +66,7 @@ internal static class ProtectiveKeys
         ["metricsProvider.ssl.need.client.auth"] = MetricsTls,
     };
 
-    /// <summary>The names of the keys, without group and weight.</summary>
+    /// <summary>The unsupported keys that have a rule. Excludes group.N and weight.N, which are checked separately.</summary>
     public static IEnumerable<string> Names => All.Keys;
 
     /// <summary>Whether this value of a supported key is more secure than the default.</summary>
@@ -84,7 +86,13 @@ internal static class ProtectiveKeys
             or "clientPortAddress" or "secureClientPortAddress" or "peerSecret" or "peerSecretFile" or "forceHttps" or "enforceQuota";
     }
 
-    /// <summary>Whether a typo in this key must fail startup rather than be ignored. This covers all access control keys.</summary>
+    /// <summary>
+    /// Whether startup must fail if this setting would be lost, because its key is misspelled or is inside another key's value.
+    /// </summary>
+    /// <remarks>
+    /// This covers the settings for which <c>Tightens</c> is true. It also covers supported keys whose names match the pattern below,
+    /// unless their value is false. It does not cover every access control key: superUser and skipACL, for example, are not covered.
+    /// </remarks>
     public static bool MustNotBeLost(string key, ConfigValue value)
     {
         if (Tightens(key, value))
@@ -93,7 +101,9 @@ internal static class ProtectiveKeys
         return isAboutAccess && !Is(value, "false") && !All.ContainsKey(key);
     }
 
-    /// <summary>Checks the values of the keys that have no effect.</summary>
+    /// <summary>
+    /// Checks that each of the <paramref name="ignored"/> settings can be ignored without weakening security or changing the quorum.
+    /// </summary>
     /// <exception cref="StartRefusedException">A value cannot be ignored. The message says what to do.</exception>
     public static void Check(IReadOnlyList<ConfigValue> ignored, ServerOptionsBuilder draft, ServerOptions options)
     {
@@ -109,12 +119,12 @@ internal static class ProtectiveKeys
             throw unequal.Refused(OneVote);
     }
 
-    /// <summary>Returns the id of the member to which a key gives a weight, or -1.</summary>
+    /// <summary>Returns the member id N of a weight.N key; -1 for any other key.</summary>
     public static long WeightedMember(string key) => SuffixOf(key, "weight") is { } id ? Number(id) : -1;
 
     private static ConfigValue? UnequalWeight(IReadOnlyList<ConfigValue> ignored, long[] voters)
     {
-        // Null stands for a voter without a line, whose weight is 1.
+        // A null entry stands for a voter without a weight.N line, which has the default weight of 1.
         var lines = voters.SelectMany(id => ignored.Where(value => WeightedMember(value.Key) == id).DefaultIfEmpty()).ToArray();
         var weights = Array.ConvertAll(lines, WeightOf);
         if (weights.All(weight => weight > 0 && weight == weights[0]))
@@ -124,10 +134,14 @@ internal static class ProtectiveKeys
         static long WeightOf(ConfigValue? line) => line is null ? 1 : Number(line.Value);
     }
 
-    /// <summary>A hierarchical quorum equals a plain majority if one group holds all voters, or if each voter has its own group.</summary>
+    /// <summary>
+    /// Returns a group.N line if the groups define a hierarchical quorum that differs from a plain majority; otherwise null. The two are
+    /// equivalent if one group holds all voters, or if each voter has its own group.
+    /// </summary>
     private static ConfigValue? UnequalGroup(IReadOnlyList<ConfigValue> ignored, long[] voters)
     {
-        // ZooKeeper adds the weight of an observer or a former member to that of its group.
+        // Also count observers and former members that have a nonzero weight. ZooKeeper adds their weight to their group's total, which
+        // changes the quorum.
         var weighted = ignored.Where(static it => Number(it.Value) != 0).Select(static it => WeightedMember(it.Key)).Where(id => id >= 0);
         var counted = voters.Concat(weighted).ToArray();
 
@@ -183,7 +197,8 @@ internal static class ProtectiveKeys
         Is(value, "false") ? OfJava(options) : null;
 
     private static string? ChainLength(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
-        Number(value.Value) < 10 ? OfJava(options) : null;   // Java's default, and the limit here
+        // Quorate allows 10 certificates, like Java's default, so it cannot enforce a lower limit.
+        Number(value.Value) < 10 ? OfJava(options) : null;
 
     private static string? SecurityProperties(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options)
     {
@@ -197,7 +212,10 @@ internal static class ProtectiveKeys
         return null;
     }
 
-    /// <summary>Whether a line of the file that the value names begins with a pattern.</summary>
+    /// <summary>
+    /// Whether the properties file named by <paramref name="value"/> has a line that starts with the regular expression
+    /// <paramref name="pattern"/>.
+    /// </summary>
     private static bool Sets(ConfigValue value, string pattern)
     {
         var file = value.Value.TrimStart('=').Replace("file:", "", StringComparison.Ordinal);
@@ -272,7 +290,10 @@ internal static class ProtectiveKeys
 
     private static bool Is(ConfigValue value, string word) => value.Value.Equals(word, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Returns what follows the first dot. ZooKeeper compares only the stem, so weights.1 is weight.1 there.</summary>
+    /// <summary>
+    /// If <paramref name="key"/> starts with <paramref name="stem"/>, returns the text after its first dot; otherwise null. ZooKeeper also
+    /// matches only the prefix, so it treats weights.1 as weight.1.
+    /// </summary>
     private static string? SuffixOf(string key, string stem) =>
         key.StartsWith(stem, StringComparison.Ordinal) && key.Split('.', 2) is [_, var suffix] ? suffix : null;
 

@@ -3,7 +3,10 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>Finds secrets in the configuration that other users of this machine can read, and credentials that they can change.</summary>
 internal static class SecretExposure
 {
-    /// <summary>Returns a note if other users can read a value, or the file that it names; otherwise null.</summary>
+    /// <summary>
+    /// Returns a warning if all local users can read the given secret setting, or can read or modify the credential file that it names;
+    /// otherwise null.
+    /// </summary>
     public static ConfigNote? Check(ConfigValue value, string dataDir)
     {
         if (value.IsSecret && value.IsOnCommandLine)
@@ -23,7 +26,8 @@ internal static class SecretExposure
         return null;
     }
 
-    // A plain chmod o= could lock out a server that does not own the file. Its next instance may share only the volume's group.
+    // Suggests commands that make the file private. A plain "chmod o=" could lock out a server that does not own the file, so access is
+    // granted first. In a pod, the next server process may have only the volume's group in common with this one.
     private static string Remedy(string path, string dataDir)
     {
         const string AsRoot = "On a read-only pod volume, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run:";

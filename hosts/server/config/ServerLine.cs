@@ -25,7 +25,10 @@ internal sealed record ServerLine(
     /// <summary>Whether the host is an unspecified address such as 0.0.0.0, which is valid for listening but not for connecting.</summary>
     public bool IsUnspecified => ListenAddress.IsAny(Host);
 
-    /// <summary>Whether an address means the same as the line's address for clients.</summary>
+    /// <summary>
+    /// Whether <paramref name="host"/> is equivalent to this line's client host: both are wildcards, or they have the same name, or they
+    /// resolve to a common IP address.
+    /// </summary>
     public bool ServesClientsAt(string host) => ClientHost is null ? ListenAddress.IsAny(host)
         : host == ClientHost || AddressesOf(host).Intersect(AddressesOf(ClientHost)).Any();
 
@@ -91,7 +94,7 @@ internal sealed record ServerLine(
             ? port
             : throw line.Refused($"\"{text}\" is not a port from 1 to 65535 in {Form}");
 
-    /// <summary>Splits a text at colons, except those within brackets.</summary>
+    /// <summary>Splits an address at its colons, keeping a bracketed IPv6 host in one piece.</summary>
     private static List<string> Fields(string text) => text.Split(']', 2) switch
     {
         [['[', .. var host], [':', .. var rest]] => [host, .. rest.Split(':', StringSplitOptions.TrimEntries)],

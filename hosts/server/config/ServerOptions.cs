@@ -23,13 +23,21 @@ public sealed record ServerOptions
     /// <summary>The zoo.cfg from which the options were read, for error messages; null if there was none.</summary>
     internal string? ConfigFile { get; init; }
 
-    /// <summary>The default of <see cref="DataDir"/> in the volume of the image; null outside of the image.</summary>
+    /// <summary>
+    /// The container image's default for <see cref="DataDir"/>, which is on its volume; null when not running in the image.
+    /// </summary>
     internal string? ImageDataDir { get; init; }
 
-    /// <summary>Reads the configuration as a restart would; null if that is impossible. It may block, and throw as a start does.</summary>
+    /// <summary>
+    /// A function that rereads the configuration as a restart would; null if the configuration cannot be reread. The function may block,
+    /// and throws if the configuration is invalid.
+    /// </summary>
     internal Func<ServerOptions>? ReadAgain { get; init; }
 
-    /// <summary>Whether the process runs only this server, which may then trigger garbage collections.</summary>
+    /// <summary>
+    /// Whether this server has the process to itself, rather than being embedded in an application. Only then may it force garbage
+    /// collections.
+    /// </summary>
     internal bool OwnsHeap { get; init; }
 
     /// <summary>Gets or initializes the listen address for plaintext clients, or <see langword="null"/> for none.</summary>
@@ -78,7 +86,8 @@ public sealed record ServerOptions
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// An optional hook that runs after recovery, while another program still holds the ports. It binds them before it returns.
+    /// An optional hook for taking over from a running ZooKeeper. It runs after recovery, while ZooKeeper still holds the ports, and must
+    /// bind those ports before it returns.
     /// </summary>
     internal Func<RecoveredServer, CancellationToken, Task>? BeforeServing { get; init; }
 

@@ -1,12 +1,14 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Builds the options from the values of all keys; null means that a key is not set.</summary>
+/// <summary>
+/// Collects the values of all configuration keys, and builds the server options from them. A null property means that its key is not set.
+/// </summary>
 internal sealed class ServerOptionsBuilder
 {
     private const int SegmentKilobytesMin = 4096;
     private const int SnapshotsKeptMin = 3;
 
-    /// <summary>The overhead of a peer frame on top of the largest request.</summary>
+    /// <summary>The extra bytes that a peer frame needs in order to carry the largest client request.</summary>
     private const int PeerFrameRoom = 64 << 10;
 
     private readonly List<ConfigNote> _notes = [];
@@ -14,7 +16,9 @@ internal sealed class ServerOptionsBuilder
     /// <summary>The zoo.cfg that was read; null if there was none.</summary>
     public string? File { get; set; }
 
-    /// <summary>The settings that a key sets directly, and the defaults of the others.</summary>
+    /// <summary>
+    /// The kernel settings that configuration keys set directly. <c>BuildSettings</c> adds those that are derived from several keys.
+    /// </summary>
     public Settings Settings { get; set; } = new();
 
     public Package Package { get; set; } = Package.None;
@@ -51,7 +55,10 @@ internal sealed class ServerOptionsBuilder
     public EnsembleOptionsBuilder Ensemble { get; } = new();
     public HttpOptionsBuilder Http { get; } = new();
 
-    /// <summary>Changes of the default limits. They are applied last, since the defaults depend on <see cref="FrameBytes"/>.</summary>
+    /// <summary>
+    /// The configured overrides of the default limits. They are applied after all keys have been read, because the defaults depend on
+    /// <see cref="FrameBytes"/>.
+    /// </summary>
     public List<Func<Limits, Limits>> LimitChanges { get; } = [];
 
     public void AddNote(LogLevel level, string text) => _notes.Add(new(level, text));
@@ -61,7 +68,9 @@ internal sealed class ServerOptionsBuilder
     public ServerOptions Build()
     {
         var dataDir = DataDir ?? DefaultDataDir;
-        CheckPersistent("dataDir", dataDir);   // first, because the service's private temporary directory hides the operator's myid
+        // Check this before reading myid. If dataDir is in the service's private temporary directory, the server cannot see the operator's
+        // myid file, and would misleadingly report it as missing.
+        CheckPersistent("dataDir", dataDir);
         CheckPersistent("dataLogDir", DataLogDir);
         Ensemble.Resolve(dataDir, DataLogDir ?? dataDir, AddNote);
         var settings = BuildSettings();
@@ -76,7 +85,7 @@ internal sealed class ServerOptionsBuilder
             throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the directory. "
                 + "If it does exist, give this user execute permission on its parent directories");
 
-        // ZooKeeper enables the scheme x509 if there is a secure port, or if it is configured.
+        // As in ZooKeeper, enable the x509 authentication scheme if clients can use TLS, or if its provider is configured explicitly.
         var hasTls = secure is not null || Tls.UnifiesPort;
         settings = settings with { X509Enabled = X509Scheme || hasTls };
         var options = new ServerOptions
@@ -133,7 +142,7 @@ internal sealed class ServerOptionsBuilder
         if (IsClosed && Schemes.Length == 0)
             Schemes = JaasFile is null ? ["digest", "x509"] : ["digest", "x509", "sasl"];
         if (RequireSasl)
-            (EnforceAuth, Schemes) = (true, ["sasl"]);   // as in ZooKeeper, it replaces enforce.auth
+            (EnforceAuth, Schemes) = (true, ["sasl"]);   // As in ZooKeeper, sessionRequireClientSASLAuth overrides the enforce.auth.* keys.
         if (EnforceAuth && Schemes.Length == 0)
             throw Refused("enforce.auth.enabled is true, but enforce.auth.schemes is empty. Specify schemes such as sasl or x509. "
                 + "The digest scheme accepts any password unless you set quorate.closed=true");
@@ -179,7 +188,7 @@ internal sealed class ServerOptionsBuilder
             RequiredSchemes = EnforceAuth || IsClosed ? Schemes : [],
             ClosedRoot = IsClosed,
             RequiresVerifiedIdentity = IsClosed,
-            // Clients of a read-only server send isro to find a server that accepts writes.
+            // Read-only mode enables the isro command, because clients of a read-only server send it to find a server that accepts writes.
             FourLetterWordsAllowed = Settings.ReadOnlyMode ? [.. Settings.FourLetterWordsAllowed, "isro"] : Settings.FourLetterWordsAllowed,
         };
     }
@@ -193,7 +202,8 @@ internal sealed class ServerOptionsBuilder
             limits = change(limits);
         CheckHoldsFrame(limits.RequestBytesPerConnection, "quorate.maxRequestBytesPerConnection", "request", frame);
         CheckHoldsFrame(limits.ClientBytes, "quorate.maxClientBytes", "request", frame);
-        if (limits.ReservedDescriptors > FileDescriptors.Max - FileDescriptors.ReserveMin)   // the open files of the server need those
+        // ReserveMin allows for the descriptors that the server's own open files use.
+        if (limits.ReservedDescriptors > FileDescriptors.Max - FileDescriptors.ReserveMin)
             throw Refused($"quorate.reservedDescriptors ({limits.ReservedDescriptors}) leaves no descriptors for clients: "
                 + $"the process is limited to {FileDescriptors.Max} files and connections (ulimit -n, LimitNOFILE)");
         return (limits with
@@ -220,7 +230,10 @@ internal sealed class ServerOptionsBuilder
             + $"({shortestSession.TotalMilliseconds} ms)"));
     }
 
-    /// <summary>Returns the address for clients, from the server line of this member or from the keys.</summary>
+    /// <summary>
+    /// Returns the listen address of the plaintext client port, from this member's server line or from clientPort and clientPortAddress;
+    /// null if the port is disabled.
+    /// </summary>
     private ListenAddress? ClientAddress()
     {
         if (Ensemble.Own is not { ClientPort: { } port } own)
@@ -232,7 +245,9 @@ internal sealed class ServerOptionsBuilder
             return Address(port, only, "clientPort");
         }
         var differsFromKeys = (ClientPort ?? port) != port || (ClientPortAddress is { } host && !own.ServesClientsAt(host));
-        if (differsFromKeys && Ensemble.IsOwnFromFolder)   // the operator cannot correct that line
+        // This server line comes from the data directory, where the operator cannot edit it. So let clientPort and clientPortAddress win,
+        // instead of failing.
+        if (differsFromKeys && Ensemble.IsOwnFromFolder)
             return Address(ClientPort ?? port, ClientPort == 0 ? null : ClientPortAddress ?? own.ClientHost, "clientPort");
         if (differsFromKeys)
             throw own.Source.Refused(
@@ -244,10 +259,12 @@ internal sealed class ServerOptionsBuilder
 
     private ListenAddress? ClientAddressOfKeys()
     {
-        // Ignore the address, so that a later source can disable a port for which an earlier source set one.
+        // clientPort=0 disables the port even if clientPortAddress is set. That lets a command-line option, for example, disable a port
+        // that zoo.cfg configures with an address.
         if (ClientPort == 0)
             return null;
-        // The default port of the image is public, so it would be a way around TLS.
+        // In the container image, the default plaintext port listens on all addresses. Leave it closed if secureClientPort is set, so that
+        // clients cannot bypass TLS.
         var isImageWithTls = Package.IsImage && SecureClientPort > 0;
         var hasDefaultPort = File is null && Ensemble.Own is null && !isImageWithTls;
         return Address(ClientPort ?? (hasDefaultPort ? 2181 : 0), ClientPortAddress, "clientPort");
@@ -257,7 +274,8 @@ internal sealed class ServerOptionsBuilder
     {
         if (port == 0)
             return host is null ? null : throw Refused($"{key}Address is set, but {key} is not: set the port, as in {key}=2181");
-        if (host is null && Package.IsImage)   // nobody can reach the loopback address of a container
+        // In a container, listen on all addresses by default, because its loopback address is unreachable from outside.
+        if (host is null && Package.IsImage)
             return new("0.0.0.0", port, key);
         if (host is null && File is not null)
             ReportEveryAddress(key, port);

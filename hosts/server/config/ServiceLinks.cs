@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The variables that Kubernetes makes for each Service. A Service named quorate-client gives QUORATE_CLIENT_PORT.</summary>
+/// <summary>
+/// Recognizes the environment variables that Kubernetes injects for each Service, so that they are not mistaken for configuration. For
+/// example, a Service named quorate-client produces QUORATE_CLIENT_PORT.
+/// </summary>
 internal static partial class ServiceLinks
 {
     public static bool IsOne(string name, string value) => Variable().IsMatch($"{name}={value}");

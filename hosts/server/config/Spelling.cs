@@ -1,9 +1,12 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rule for suggesting a configuration key, a command or an option in place of a misspelled one.</summary>
+/// <summary>Detects typos, in order to suggest the configuration key, command or option that the user meant.</summary>
 internal static class Spelling
 {
-    /// <summary>The cost is quadratic, and the number in a configuration key can have any length.</summary>
+    /// <summary>
+    /// Names of this length or more are not checked for typos. The check takes quadratic time, and a numbered key such as server.N can be
+    /// arbitrarily long.
+    /// </summary>
     private const int LengthLimit = 100;
 
     /// <summary>Returns whether a word differs from a name by at most one extra, missing, wrong or misplaced character.</summary>

@@ -1,10 +1,10 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Builds the TLS options of a kind of connection from the configuration.</summary>
-/// <param name="prefix">The prefix of the keys.</param>
+/// <summary>Builds the TLS options for either client or peer connections from the configuration.</summary>
+/// <param name="prefix">The key prefix: "ssl." for clients, or "ssl.quorum." for peers.</param>
 internal sealed class TlsOptionsBuilder(string prefix)
 {
-    /// <summary>The options that a key sets directly, and the defaults of the others.</summary>
+    /// <summary>The TLS options that configuration keys set directly. <c>Build</c> combines them with the other properties.</summary>
     public TlsOptions Options { get; set; } = new() { KeyStore = "" };
 
     public ClientCertificates ClientCertificates { get; set; } = ClientCertificates.Need;
@@ -28,7 +28,10 @@ internal sealed class TlsOptionsBuilder(string prefix)
         UnifiesPort = UnifiesPort,
     });
 
-    /// <summary>As in Java, a version of TLS is used only if the list has one of its suites. Unknown suites are left out.</summary>
+    /// <summary>
+    /// Applies the configured cipher suites, skipping unknown ones. As in Java, a TLS version stays enabled only if at least one of its
+    /// suites is configured.
+    /// </summary>
     private TlsOptions WithCipherSuites(TlsOptions options)
     {
         if (CipherSuites is not { } listed)
@@ -48,8 +51,8 @@ internal sealed class TlsOptionsBuilder(string prefix)
 
         static bool IsOfTls13(TlsCipherSuite suite) => (int)suite >> 8 == 0x13;
 
-        // OpenSSL rejects a list with no TLS 1.2 suite that it supports. With a supported suite, this dummy handshake instead fails with an
-        // IOException, because nobody answers.
+        // Tests whether OpenSSL supports a TLS 1.2 suite by starting a dummy handshake with only that suite. OpenSSL rejects an unsupported
+        // suite up front. With a supported one, the handshake fails later with an IOException, because nobody answers.
         static bool IsAvailable(TlsCipherSuite suite)
         {
             using var stream = new SslStream(new MemoryStream());

@@ -22,12 +22,15 @@ public sealed class ZooConfig
     /// <summary>The section name in appsettings.json.</summary>
     public const string Section = "Quorate";
 
-    /// <summary>The key in that section that names a zoo.cfg. That file is read first.</summary>
+    /// <summary>
+    /// The key in the Quorate section of appsettings.json that gives the path of a zoo.cfg. The file is read first, so the section's other
+    /// keys override it.
+    /// </summary>
     internal const string FileKey = "config";
 
     private const string OwnPrefix = "quorate.";
 
-    /// <summary>The keys that end in a number.</summary>
+    /// <summary>The prefixes of keys that end in a number, such as server.1.</summary>
     private static readonly string[] NumberedKeys = [ServerLine.Prefix, "group.", "weight."];
 
     /// <summary>QUORATE_ variables that the quorate command reads itself. They are not configuration keys.</summary>
@@ -49,7 +52,7 @@ public sealed class ZooConfig
     private readonly ServerOptionsBuilder _builder = new();
     private readonly List<ConfigValue> _values = [], _ignored = [];
     private IDictionary? _variables;
-    private bool _hasUnreadAdminKey;   // in a source that only ZooKeeper reads
+    private bool _hasUnreadAdminKey;   // Whether an admin.* key is set in a source that Quorate does not apply, such as JVM options.
 
     /// <summary>Adds a zoo.cfg file.</summary>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
@@ -124,7 +127,8 @@ public sealed class ZooConfig
             AddDynamicFile(dynamic);
         var last = _values.GroupBy(static value => value.Key).ToDictionary(static same => same.Key, static same => same.Last());
 
-        // In the order of the sources, so that the first error is reported. Only an invalid dataDir comes earlier.
+        // Apply the effective values in the order in which they were read, so that the first invalid one is reported. Only dataDir is
+        // parsed earlier, because Apply needs it.
         var dataDir = last.GetValueOrDefault("dataDir")?.Folder() ?? _builder.DefaultDataDir;
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
             Apply(value, dataDir);
@@ -149,7 +153,9 @@ public sealed class ZooConfig
         return options with { HttpWithConsole = _builder.Http.Options with { HasDefaultConsole = true } };
     }
 
-    /// <summary>Reads the wanted members of the autopilot from a dynamic configuration file. It may block.</summary>
+    /// <summary>
+    /// Reads the autopilot's desired members from the given dynamic configuration file. This method may block on the file system.
+    /// </summary>
     /// <exception cref="StartRefusedException">The file is missing, empty or malformed. The message says which.</exception>
     internal static Membership ReadMembers(string path)
     {
@@ -160,12 +166,15 @@ public sealed class ZooConfig
         return config._builder.Ensemble.WantedMembers();
     }
 
-    /// <summary>Refuses two spellings of a key with different values. Variables have no order that could decide between them.</summary>
+    /// <summary>
+    /// Rejects two environment variables that set the same key to different values, such as QUORATE_CLIENT_PORT and QUORATE_clientPort.
+    /// Environment variables are unordered, so neither can override the other.
+    /// </summary>
     private static void RefuseContradictions(List<ConfigValue> variables)
     {
         foreach (var variable in variables)
             if (variables.Find(it => it.Key == variable.Key && it.Value != variable.Value) is { } other)
-                throw new StartRefusedException(   // without the values, because they can be secret
+                throw new StartRefusedException(   // The message omits the values, because they may be secrets.
                     $"{variable.Origin} and {other.Origin} set {variable.Key} to different values. Remove one of them.");
     }
 
@@ -194,11 +203,16 @@ public sealed class ZooConfig
         }
     }
 
-    /// <summary>Whether a line is standaloneEnabled=false, or a group with several members.</summary>
+    /// <summary>
+    /// Whether the given setting makes sense only with server lines: standaloneEnabled=false, or a group.N with several members.
+    /// </summary>
     private static bool NeedsEnsemble(ConfigValue line) =>
         Regex.IsMatch($"{line.Key}={line.Value}", @"^(standaloneEnabled=(?i)false|group\.\d+=.*:)");
 
-    /// <summary>The console does not open by default if the operator has configured HTTP, or requires TLS or authentication.</summary>
+    /// <summary>
+    /// Whether the web console may open without being configured. It may not if the operator has configured the HTTP ports, or requires
+    /// clients to use TLS or to authenticate.
+    /// </summary>
     private bool AllowsDefaultConsole(ServerOptions options)
     {
         var configuresHttp = options.Http?.Metrics is not null || _hasUnreadAdminKey || _values.Exists(IsAdminKey);
@@ -225,7 +239,7 @@ public sealed class ZooConfig
         const string AllowedKeys = @"^(server\.|group|weight|version$|quorate\.founders$)";
         if (_values[before..].Find(static it => !Regex.IsMatch(it.Key, AllowedKeys)) is { } other)
         {
-            // It may be a file of passwords.
+            // Redact an unknown key and its value in the error message, in case dynamicConfigFile points to a password file by mistake.
             var shown = ConfigKeys.Find(other.Key) is null ? other with { Key = "…", Value = "…" } : other;
             throw shown.Refused($"a {DynamicFileKey} may contain only server lines. Correct the line, or move it into the zoo.cfg");
         }
@@ -235,10 +249,12 @@ public sealed class ZooConfig
 
     private void AddPairs(string path)
     {
-        // A pipe is safe at these paths, because only the caller can have supplied it, as in: quorate serve <(...)
+        // Pipes are normally rejected as configuration files. Allow them at these paths, where only the process that started the server can
+        // have supplied one, as in: quorate serve <(...)
         var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
         var bytes = isOfCaller ? File.ReadAllBytes(path) : ConfigFiles.ReadBytes(path);
-        // ZooKeeper reads ISO 8859-1. Text in it is hardly ever valid UTF-8.
+        // Accept both UTF-8 and ISO 8859-1, which ZooKeeper uses. They can be told apart because non-ASCII ISO 8859-1 text is hardly ever
+        // valid UTF-8.
         var encoding = Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1;
         using var text = new StreamReader(new MemoryStream(bytes), encoding);
         foreach (var (key, value, number) in PropertiesFile.Read(text))
@@ -249,10 +265,14 @@ public sealed class ZooConfig
         }
     }
 
-    /// <summary>Returns the setting that a line intends, along with any flaw that stops ZooKeeper from reading it that way.</summary>
+    /// <summary>
+    /// Parses a zoo.cfg line leniently, into the setting that the operator intended. If ZooKeeper would not read the line that way, the
+    /// result's Flaw says why.
+    /// </summary>
     private static ConfigValue ParseLine(string key, string value, string origin)
     {
-        // A line pasted from a shell script. Treat it as a misspelled key, so that it is rejected if it is a security setting.
+        // Handle "export QUORATE_X=value" pasted from a shell script. Treat the variable name as a misspelled key, so that a security
+        // setting fails startup instead of being ignored.
         if (key == "export" && value.Split('=', 2) is [var variable, var assigned]
             && variable.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
         {
@@ -260,7 +280,7 @@ public sealed class ZooConfig
             value = assigned;
         }
 
-        // Text from a web page can have a no-break space or a full-width sign in the place of the separator.
+        // Text copied from a web page may separate the key and value with a no-break space, or with a full-width colon or equals sign.
         var parts = key.Split(['\u00a0', '\uff1a', '\uff1d'], 2);
         var hasOddSeparator = parts is [not "", _];
         if (hasOddSeparator)
@@ -279,7 +299,10 @@ public sealed class ZooConfig
         return line;
     }
 
-    /// <summary>ZooKeeper disables these safeguards only if the value is lowercase. With skipACL=YES it still checks every ACL.</summary>
+    /// <summary>
+    /// Rejects values such as skipACL=YES, which would disable a safeguard in Quorate but not in ZooKeeper. ZooKeeper disables these
+    /// safeguards only if the value is lowercase.
+    /// </summary>
     private static void CheckCase(ConfigValue line)
     {
         var (lifts, keeps) = line.Key switch
@@ -295,11 +318,17 @@ public sealed class ZooConfig
 
     private void Add(string key, string value, string origin) => _values.Add(new(JvmOptions.Bare(key), value.Trim(), origin));
 
-    /// <summary>Returns the names of the variables of ZooKeeper's container images: the official one, Bitnami's and Confluent's.</summary>
+    /// <summary>
+    /// Returns the names of the ZOO_* and ZOOKEEPER_* environment variables, which configure the official, Bitnami and Confluent container
+    /// images of ZooKeeper.
+    /// </summary>
     internal static string[] ImageVariables(IDictionary variables) =>
         [.. variables.Keys.OfType<string>().Where(static name => name.Split('_') is ["ZOO" or "ZOOKEEPER", _, ..])];
 
-    /// <summary>Checks the variables of ZooKeeper's images, and QUORATE_ variables that users mistake for keys.</summary>
+    /// <summary>
+    /// Rejects or reports environment variables that look like configuration but have no effect: those of ZooKeeper's container images, and
+    /// names that users guess, such as QUORATE_SERVERS.
+    /// </summary>
     private void CheckUnreadVariables(IDictionary variables)
     {
         foreach (var name in ImageVariables(variables))
@@ -325,10 +354,14 @@ public sealed class ZooConfig
         _builder.AddNote(LogLevel.Information, $"environment variable {name} is ignored: {ImagesUnread}.{substitute}");
     }
 
-    /// <summary>Refuses a variable that lists more servers than the configuration has.</summary>
+    /// <summary>
+    /// Fails startup if an ignored variable such as ZOO_SERVERS lists more servers than are configured, because this server would then run
+    /// standalone or in the wrong cluster.
+    /// </summary>
     private void RefuseLargerEnsemble(string name, string servers)
     {
-        // A semicolon also separates a server from its address for clients, which does not count.
+        // Count the servers in the list. A semicolon can separate two servers, or a server from its client address, so skip items of the
+        // form [host:]port.
         var listed = Regex.Split(servers, @"[\s,;]").Count(static it => !Regex.IsMatch(it, @"^((\[.*\]|[^:]*):)?\d*$"));
         var configured = Math.Max(1, _values.Count(IsServerLine));
         if (listed <= configured)
@@ -339,7 +372,10 @@ public sealed class ZooConfig
             + "If the variable is not meant for this server, remove it.");
     }
 
-    /// <summary>Returns the settings worth checking that a ZooKeeper image would derive from a variable, separated by spaces.</summary>
+    /// <summary>
+    /// Translates an environment variable of a ZooKeeper container image into space-separated key=value settings. Returns an empty string
+    /// if the variable is safe to ignore.
+    /// </summary>
     private static string SettingsOfImageVariable(string name, string text)
     {
         var isOn = text.ToUpperInvariant() is "YES" or "TRUE" or "1";
@@ -374,7 +410,8 @@ public sealed class ZooConfig
     }
 
     /// <summary>
-    /// Returns the setting of a variable that is named after a key, if it affects security or membership; otherwise empty.
+    /// If the given environment variable is named after a configuration key that affects security or membership, returns it as key=value;
+    /// otherwise an empty string.
     /// </summary>
     private static string ProtectiveSettingLike(string name, string text)
     {
@@ -396,7 +433,10 @@ public sealed class ZooConfig
             CheckUnread(setting, $"{Why}. Move it into the zoo.cfg, without -D and the prefix");
     }
 
-    /// <summary>Checks a setting from a source that only ZooKeeper reads.</summary>
+    /// <summary>
+    /// Handles a setting from a source that ZooKeeper applies but Quorate does not, such as JVM options. Fails startup if running without
+    /// the setting could be unsafe, and otherwise logs that it has no effect.
+    /// </summary>
     private void CheckUnread(ConfigValue value, string advice)
     {
         _hasUnreadAdminKey |= IsAdminKey(value);
@@ -426,7 +466,10 @@ public sealed class ZooConfig
 
     private static string NameOf(string key) => key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : key;
 
-    /// <summary>Returns the key that a name sets in a file or in the environment, or else the name.</summary>
+    /// <summary>
+    /// Normalizes a zoo.cfg key or a QUORATE_ variable name to the configuration key that it sets. An unknown variable name is returned
+    /// unchanged.
+    /// </summary>
     internal static string KeyOf(string name)
     {
         if (name.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
@@ -436,7 +479,10 @@ public sealed class ZooConfig
 
     private void AddLoosely(string name, string value, string origin) => Add(KeyLike(name) ?? name, value, origin);
 
-    /// <summary>Returns the key that differs from a name only in case, punctuation and prefix; null if there is none.</summary>
+    /// <summary>
+    /// Returns the known key that matches <paramref name="name"/> when case, punctuation and the "zookeeper." or "quorate." prefix are
+    /// ignored; null if there is none. <paramref name="allowsTypo"/> also tolerates a one-character typo.
+    /// </summary>
     internal static string? KeyLike(string name, bool allowsTypo = false)
     {
         var bare = Bare(name);
@@ -470,8 +516,8 @@ public sealed class ZooConfig
     }
 
     /// <summary>
-    /// Rejects a security key that ended up inside a value, because it was appended to a file without a trailing newline or has a word in
-    /// front of it.
+    /// Rejects a line whose value contains a security setting, which would silently have no effect. This happens when a setting is appended
+    /// to a file that lacks a trailing newline, or when a stray word precedes the key.
     /// </summary>
     private void RefuseKeyInValue(ConfigValue line)
     {
@@ -507,7 +553,7 @@ public sealed class ZooConfig
     /// <summary>Returns the key that the operator probably means; null if none is similar.</summary>
     private static string? GuessKey(string name)
     {
-        var isJvmOption = name is ['-', ..];   // not a typo; it gets its own advice
+        var isJvmOption = name is ['-', ..];   // A pasted -D option is not a typo. CheckJvmOption reports it with more specific advice.
         if ((KeyLike(name) ?? KeyLike(name, allowsTypo: !isJvmOption)) is { } similar)
             return similar;
         if (name.ToUpperInvariant().Split(['.', '_'], 2) is ["QUORATE" or "QUORUM" or "ZK" or "ZOO", var withoutPrefix])
@@ -530,7 +576,7 @@ public sealed class ZooConfig
             _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else if (meant == value.Key)
             _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: Quorate has no such setting.");
-        else if (value.Key == "requireClientAuthScheme")   // many guides name it
+        else if (value.Key == "requireClientAuthScheme")   // Many guides recommend this key, although ZooKeeper ignores it.
             _builder.AddNote(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect, as in ZooKeeper. "
                 + "To reject clients without SASL, set sessionRequireClientSASLAuth=true.");
         else if (meant is null)
@@ -539,7 +585,9 @@ public sealed class ZooConfig
             _builder.AddNote(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect (did you mean {meant}?).");
     }
 
-    /// <summary>Hides a word without a value. It may be a password that has slipped onto a line of its own.</summary>
+    /// <summary>
+    /// Redacts the key of a line that has no value, before it is logged. Such a "key" may be a password that ended up on its own line.
+    /// </summary>
     private static ConfigValue Nameless(ConfigValue line) => line.Value.Trim('=') is "" ? line with { Key = "…" } : line;
 
     private void ReportProvider(ConfigValue value)

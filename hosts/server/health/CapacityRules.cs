@@ -5,12 +5,17 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>The memory used by a member's connections and watches, and its limit, in bytes.</summary>
 internal readonly record struct ClientLoad(long Bytes, long LimitBytes);
 
-/// <summary>Warns about nearly full budgets before clients are rejected. These problems have severity Note.</summary>
+/// <summary>
+/// The status rules that warn when a resource limit is nearly reached, before clients are rejected. These problems have severity Note.
+/// </summary>
 internal static class CapacityRules
 {
     private const int NearPercent = 80;
 
-    /// <summary>Finds the state limits that are nearly reached. A limit that is reached is reported separately.</summary>
+    /// <summary>
+    /// Returns a note for each limit on the replicated state, such as the znode count, that is at least 80% used. Limits that are already
+    /// reached are reported separately.
+    /// </summary>
     public static IEnumerable<Problem> CheckState(StateSize used, StateSize limits) =>
         from use in used.Against(limits).Except(used.Reached(limits))
         where IsNear(use.Used, use.Limit)
@@ -29,7 +34,10 @@ internal static class CapacityRules
                     "Look for a client that leaks them, or give the member more memory.");
     }
 
-    /// <summary>Checks whether the clients of all serving members would fit without the member that has the most capacity.</summary>
+    /// <summary>
+    /// Returns a note if, after losing the member with the largest client memory budget, the remaining members could not hold all current
+    /// connections and watches.
+    /// </summary>
     public static Problem? CheckLossOfMember(IEnumerable<MemberStatus> members)
     {
         var serving = members.Where(static member => member.Mode is "leader" or "follower" or "observer").ToList();

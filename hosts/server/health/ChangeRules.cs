@@ -20,7 +20,9 @@ internal static class ChangeRules
     public static readonly ChangeObstacle TooFewVoters =
         new("Nothing was changed: too few of the remaining voters are healthy.", "Fix the problems that quorate status reports first.");
 
-    /// <summary>Says why the members cannot be changed through a server; null if they can.</summary>
+    /// <summary>
+    /// Returns why a membership change cannot be made through the server that reported <paramref name="status"/>; null if it can.
+    /// </summary>
     public static string? FindRefusal(ServerStatus status, int? replaced) => status switch
     {
         { Self.PeerAddress: "" } => Wording.RunsAlone,
@@ -37,10 +39,13 @@ internal static class ChangeRules
         _ => null,
     };
 
-    /// <summary>Whether removing or demoting voters would leave no working majority, for a reason that the leader cannot see.</summary>
+    /// <summary>
+    /// Whether removing or demoting the given voters would leave no working majority because of a stuck disk or a broken link between
+    /// followers. The leader's own quorum check cannot detect these faults.
+    /// </summary>
     /// <param name="status">The state of the ensemble.</param>
     /// <param name="leaving">The members that are removed, or become observers.</param>
-    /// <param name="joining">The servers that become or stay voters. The leader checks new ones.</param>
+    /// <param name="joining">The servers that become or stay voters. New voters count as healthy, because the leader checks them.</param>
     public static bool WouldLoseMajority(ServerStatus status, int[] leaving, int[] joining)
     {
         var voters = status.Members.Where(static member => !member.IsObserver).ToList();
@@ -48,7 +53,8 @@ internal static class ChangeRules
         if (staying.Count == 0 || staying.Count == voters.Count)
             return false;
 
-        // The leader checks all other changes itself. It cannot see a stuck disk, or a missing link between two followers.
+        // Only two cases need checking here: a remaining voter has a stuck disk, or the leader is leaving, so the followers must reach each
+        // other to hold an election. The leader checks all other cases itself.
         var needsElection = status.Leader is { } leader && leaving.Contains(leader);
         var hasStuckDisk = staying.Exists(static voter => voter.Host?.IsStuck() == true);
         if (!needsElection && !hasStuckDisk)
@@ -62,7 +68,10 @@ internal static class ChangeRules
         int VotesFor(MemberStatus candidate) => working.Count(voter => candidate.NotConnectedTo?.Contains(voter.Id) != true);
     }
 
-    /// <summary>Whether an address is loopback, although the members reach each other on a network.</summary>
+    /// <summary>
+    /// Whether the other members could not use <paramref name="peerAddress"/>, because it is a loopback address while they all connect to
+    /// each other over a network.
+    /// </summary>
     public static bool IsUselessToOthers(ServerStatus status, string peerAddress) =>
         IsLoopback(peerAddress)
         && status.Members.Count > 1
@@ -76,7 +85,10 @@ internal static class ChangeRules
         failure.Remedy ?? "Check its server line, and start it first. It needs server lines for all members from its very first start. "
             + $"If it is already running, run quorate status on its machine. {IfAlone}");
 
-    /// <summary>Says why a server must not become a member or a voter; null if it has reported no reason.</summary>
+    /// <summary>
+    /// Returns why the given server must not become a member or a voter, based on the disk state and access settings that it reported; null
+    /// if nothing prevents it.
+    /// </summary>
     public static ChangeObstacle? CheckNewcomer(ServerSpec server, NewcomerStatus newcomer, bool isMember)
     {
         var id = server.Member.Id;
@@ -89,7 +101,10 @@ internal static class ChangeRules
         return null;
     }
 
-    /// <summary>Says why a member must not get an address at which another server answers; null if it may.</summary>
+    /// <summary>
+    /// Rejects a member's new peer address if a test connection (<paramref name="fault"/>) found a different server there. Returns null if
+    /// the address may be used.
+    /// </summary>
     public static ChangeObstacle? CheckNewAddress(ServerStatus status, Member server, PeerFault? fault)
     {
         if (fault is PeerFault.WrongMember && status.Members.All(member => member.PeerAddress != server.PeerAddress))
@@ -97,7 +112,8 @@ internal static class ChangeRules
                 $"Server {server.Id} is already a member, but a server with a different id responds at {server.PeerAddress}.",
                 "To add that server, use the id in its myid. To move the member there, stop that server first.");
 
-        // Links prefer the process at a member's listed address, so the duplicate would lock out the working member.
+        // If two processes have the same id, peers prefer the one at the address in the member list. Listing the duplicate's address would
+        // therefore lock out the working member.
         var takesPart = Find(status, server) is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false };
         if (fault is PeerFault.DuplicateId && takesPart)
             return new(
@@ -124,7 +140,7 @@ internal static class ChangeRules
             + $"Run quorate status on its machine. {IfAlone}");
     }
 
-    /// <summary>Describes a member that cannot be reached at the address that a change has given it.</summary>
+    /// <summary>Describes a member that cannot be reached at its new peer address after a membership change.</summary>
     public static ChangeObstacle AddedMemberUnreached(ServerStatus status, Member server, ProbeFailure failure)
     {
         var detail = $"Member {server.Id} cannot be reached at {server.PeerAddress}: {failure.Why}.";
@@ -147,8 +163,12 @@ internal static class ChangeRules
         return null;
     }
 
-    /// <summary>Says why a member that was added does not listen for clients where its line says; null if it does.</summary>
-    /// <remarks>The member itself tells where it listens: a firewall may close its client port to this machine.</remarks>
+    /// <summary>
+    /// Checks that a newly added member listens on the client address in its server line. Returns the problem, or null if there is none.
+    /// </summary>
+    /// <remarks>
+    /// This relies on the member's own report instead of a test connection, because a firewall may block its client port from this machine.
+    /// </remarks>
     public static ChangeObstacle? CheckClientPort(ServerStatus status, Member server)
     {
         var host = Find(status, server)?.Host;
@@ -164,7 +184,8 @@ internal static class ChangeRules
     }
 
     /// <summary>
-    /// Returns the previous server lines of members whose working addresses a change replaces, so that it can be rolled back.
+    /// Returns the server lines needed to roll back a membership change: the previous line of each member whose addresses worked before
+    /// <paramref name="joining"/> replaced them.
     /// </summary>
     public static IEnumerable<ServerSpec> LinesToRestore(ServerStatus before, IEnumerable<ServerSpec> joining)
     {
@@ -181,7 +202,7 @@ internal static class ChangeRules
         }
     }
 
-    /// <summary>Returns the member with the id of a server; null if there is none.</summary>
+    /// <summary>Returns the status of the member with the same id as <paramref name="server"/>; null if there is none.</summary>
     public static MemberStatus? Find(ServerStatus status, Member server) =>
         status.Members.FirstOrDefault(member => member.Id == server.Id.Value);
 

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rules for the disks and the folders of a server.</summary>
+/// <summary>The status rules that detect and describe problems with a server's disks and data directories.</summary>
 internal static class DiskRules
 {
     public const long FreeBytesMin = 256 << 20;
@@ -33,7 +33,10 @@ internal static class DiskRules
             member, $"Only {Wording.Bytes(bytes)} is free for {place}. A server exits when it cannot write.", "Free up disk space.");
     }
 
-    /// <summary>Checks whether the next journal segment fits. Free space below the minimum is left to <see cref="CheckSpace"/>.</summary>
+    /// <summary>
+    /// Returns a problem if the next journal segment would not fit on the disk. Less than <c>FreeBytesMin</c> of free space is not reported
+    /// here, because <see cref="CheckSpace"/> already reports it.
+    /// </summary>
     public static Problem? CheckNextSegment(long? free, long segmentBytes)
     {
         if (free is not { } bytes || bytes < FreeBytesMin || bytes >= segmentBytes)
@@ -44,7 +47,10 @@ internal static class DiskRules
             "Free up disk space, or lower preAllocSize (in kilobytes) and restart the server.");
     }
 
-    /// <summary>Checks the process's file size limit; null means unlimited.</summary>
+    /// <summary>
+    /// Returns a problem if the process's file size limit (ulimit -f) is below the largest file that the server may write. A null
+    /// <paramref name="limit"/> means unlimited.
+    /// </summary>
     public static Problem? CheckFileSizeLimit(long? limit, long largestFile, int processId)
     {
         if (limit is not { } bytes || bytes >= largestFile)
@@ -55,7 +61,9 @@ internal static class DiskRules
             + $"prlimit --pid {processId} --fsize=unlimited");
     }
 
-    /// <summary>Checks the folders with files that a repair has set aside.</summary>
+    /// <summary>
+    /// Returns a problem if there are set-aside directories, in which an earlier repair saved corrupt files. They block the next repair.
+    /// </summary>
     public static Problem? CheckSetAside(IReadOnlyList<string> folders)
     {
         if (folders.Count == 0)
@@ -99,7 +107,9 @@ internal static class DiskRules
         $"{path} was deleted, so quorate status, members and snapshot cannot reach this server.",
         "Restart this server before any other member.");
 
-    /// <remarks>The command removes the file first, because it may belong to root.</remarks>
+    /// <remarks>
+    /// The suggested shell command deletes myid before rewriting it, because the server's user cannot overwrite a file that root owns.
+    /// </remarks>
     public static Problem MyidChanged(ServerId id, string quotedPath) => ProblemKinds.MyidChanged.With(
         $"{quotedPath} is missing, unreadable or changed, so a restart would fail. Without that file, the hostname must stay the same.",
         "If this server is not participating and you have corrected a wrong id, restart it. Otherwise run as the server's user: "

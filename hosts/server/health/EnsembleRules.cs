@@ -4,18 +4,21 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rules for an ensemble as a whole, and for the place of this server in it.</summary>
+/// <summary>The status rules that detect problems with the cluster as a whole, and with this server's membership in it.</summary>
 internal static class EnsembleRules
 {
-    /// <summary>Checks the state of all members. There is no problem only if every member has answered that it works.</summary>
+    /// <summary>Returns the problems of all members. The result is empty only if every member has responded and is healthy.</summary>
     /// <param name="status">The state of the server.</param>
-    /// <param name="joinObstacle">Why a server that has no cluster yet cannot join the servers that it is connected to.</param>
-    /// <param name="awaited">The configured servers that such a server is not connected to.</param>
+    /// <param name="joinObstacle">
+    /// If this server has not joined a cluster yet, why it cannot join the servers that it is connected to.
+    /// </param>
+    /// <param name="awaited">If this server has not joined a cluster yet, the configured servers that it is not connected to.</param>
     public static List<Problem> Check(ServerStatus status, string? joinObstacle, IReadOnlyList<MemberStatus> awaited)
     {
         var members = status.Members.Concat(awaited).ToList();
 
-        // The cause comes first: a wrong secret or certificate also looks like a lost majority.
+        // List connection failures first, because they may be the root cause: a wrong secret or certificate also shows up as a lost
+        // majority.
         List<Problem?> problems = [.. members.Select(static member => member.Obstacle)];
         problems.Add(joinObstacle is null ? OwnProblem(status) : ProblemKinds.CannotJoin.At(status.Id, joinObstacle));
         problems.AddRange(members.Where(static member => member.Obstacle is null).Select(member => MemberRules.Check(member, status)));
@@ -36,11 +39,11 @@ internal static class EnsembleRules
         return [.. problems.OfType<Problem>()];
     }
 
-    /// <summary>Finds the mistakes that isolate a server from the members in its server lines.</summary>
+    /// <summary>Finds configuration mistakes that isolate this server from the members listed in its server lines.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="options">Its configuration.</param>
     /// <param name="list">Its member list; null if it has none yet.</param>
-    /// <param name="listening">The endpoint on which it listens for members; null if there is none, or they share its machine.</param>
+    /// <param name="listening">This server's peer endpoint; null if it has none, or if all members run on this machine.</param>
     /// <param name="foreign">See <see cref="EnsembleReport.OfOtherEnsemble"/>.</param>
     public static IEnumerable<Problem> CheckSetup(
         ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening, IReadOnlyList<ServerId> foreign)
@@ -55,9 +58,13 @@ internal static class EnsembleRules
     }
 
     /// <summary>
-    /// Reports connections from unlisted servers if the member list may be outdated: it was never reconfigured, or there is no majority.
+    /// Reports connection attempts by servers that are not in the member list. They are reported only if the list may be outdated, because
+    /// it was never reconfigured or this server cannot reach a majority.
     /// </summary>
-    /// <remarks>With TLS, unlisted servers get no link, so the kernel cannot learn whether they hold a previous cluster's data.</remarks>
+    /// <remarks>
+    /// With TLS, such connections are rejected before they reach the kernel, so it cannot detect that those servers hold a previous
+    /// cluster's data.
+    /// </remarks>
     public static IEnumerable<Problem> CheckUnlisted(IEnumerable<UnlistedCall> calls, MemberList? list, bool hasMajority)
     {
         if (list is null || (list.IsReconfigured && hasMajority))
@@ -71,7 +78,8 @@ internal static class EnsembleRules
     }
 
     /// <summary>
-    /// Finds non-members that connect to other members, except the <paramref name="known"/> ones, which also connect to this server.
+    /// Reports the non-members that other members have received connections from. Skips the <paramref name="known"/> ones, which also
+    /// connect to this server and are checked separately.
     /// </summary>
     public static IEnumerable<Problem> CheckStrangers(ServerStatus status, MemberList? list, IEnumerable<ServerId> known)
     {
@@ -90,7 +98,10 @@ internal static class EnsembleRules
         }
     }
 
-    /// <summary>Finds the limits that are reached. Other voters' limits count too, because they apply once that voter leads.</summary>
+    /// <summary>
+    /// Reports each size limit that the replicated state has reached. Every voter's configured limits are checked too, because they take
+    /// effect if that voter becomes the leader.
+    /// </summary>
     /// <param name="used">The size of the state.</param>
     /// <param name="limits">The limits that the leader has set.</param>
     /// <param name="members">The members, with their own limits.</param>

@@ -1,9 +1,12 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rules for the ports, the certificates and the log of a server.</summary>
+/// <summary>The status rules that describe problems with a server's ports, certificates and audit log.</summary>
 internal static class HostRules
 {
-    /// <summary>The --changing arguments that are not keys: a switch to different credential files, and certificate renewal.</summary>
+    /// <summary>
+    /// The two arguments of quorate status --changing that are not configuration keys. "zoo.cfg" is for switching to different credential
+    /// files, and "certificates" is for renewing certificates.
+    /// </summary>
     public const string ConfigFile = "zoo.cfg", Certificates = "certificates";
 
     public static Problem Describe(PortFault fault)
@@ -38,7 +41,10 @@ internal static class HostRules
             .WhileChanging("maxCnxns");
     }
 
-    /// <summary>Checks the longest wait at the admission gate. The text has no numbers, so that the report seldom changes.</summary>
+    /// <summary>
+    /// Returns a problem if new connections wait more than a second to be admitted. The message omits the measured delay, so that the
+    /// health report does not change with every measurement.
+    /// </summary>
     public static Problem? CheckQueueDelay(TimeSpan delay) => delay <= TimeSpan.FromSeconds(1) ? null : ProblemKinds.ClientsWait.With(
         "New connections are waiting more than a second to be admitted.",
         "Do not restart anything while the server catches up. If this persists, give the members more CPU, "

@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rule for the round trips between voters.</summary>
+/// <summary>The status rule that reports links between voters whose round-trip time has degraded.</summary>
 internal static class LinkRules
 {
-    /// <summary>Names each degraded link once, although both of its ends report it.</summary>
+    /// <summary>Returns one problem per degraded link, merging the reports from the link's two ends.</summary>
     public static IEnumerable<Problem> Check(IEnumerable<MemberStatus> members) =>
         from member in members
         from link in member.Host?.DegradedLinks ?? []

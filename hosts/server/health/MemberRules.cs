@@ -1,15 +1,19 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rules for one member, as this server and the other members see it.</summary>
+/// <summary>The status rules that diagnose a single member, from what this server and the other members observe.</summary>
 internal static class MemberRules
 {
     private const long LagMax = 10_000;
 
-    /// <summary>Returns the most basic problem of a member; null if it has none.</summary>
+    /// <summary>
+    /// Returns the given member's most fundamental problem, such as being disconnected rather than lagging; null if it is healthy.
+    /// </summary>
     public static Problem? Check(MemberStatus member, ServerStatus status) =>
         member.Obstacle ?? FindAbsence(member, status) ?? FindDegradation(member, status.Id);
 
-    /// <summary>Describes the problem of a member for the message of a command; null if it has none.</summary>
+    /// <summary>
+    /// Returns the given member's problem and its remedy as text for a command's error message; null if the member is healthy.
+    /// </summary>
     public static string? Explain(MemberStatus member, ServerStatus status) =>
         Check(member, status) is { } problem ? $"{problem.Detail} {problem.Advice}" : null;
 
@@ -19,14 +23,19 @@ internal static class MemberRules
         where problem is { Code: not null }
         select problem with { Member = member, Detail = $"Member {member}: {problem.Detail}", NextStep = problem.NextStep ?? "" };
 
-    /// <summary>Returns the attempt that says most about why others have not reached a member; null if there is none.</summary>
+    /// <summary>
+    /// Returns the connection attempt that best explains why other members cannot reach <paramref name="member"/>; null if there is none.
+    /// Prefers an attempt at an address other than the listed one, and then one that failed with an error.
+    /// </summary>
     public static ContactAttempt? LastAttempt(MemberStatus member, ServerStatus status) => status.Members
         .Where(other => member.NotReachedBy?.Contains(other.Id) == true)
         .Select(other => other.Host?.Attempts?.Where(attempt => attempt?.To == member.Id).MaxBy(attempt => IsAt(member, attempt.Address)))
         .OfType<ContactAttempt>()
         .MaxBy(attempt => (!IsAt(member, attempt.Address), attempt.Failure is not null));
 
-    /// <summary>Returns the member with the reason why no server answers at its address.</summary>
+    /// <summary>
+    /// Returns a copy of the member's status that records <paramref name="failure"/> as the reason why it is unreachable.
+    /// </summary>
     public static MemberStatus Unreached(MemberStatus member, LinkFailure failure) => member with
     {
         UnreachableReason = $"{failure.Address}: {failure.Why}",
@@ -38,7 +47,7 @@ internal static class MemberRules
         },
     };
 
-    /// <summary>Describes a server that runs at the address of a member, and with which the handshake fails.</summary>
+    /// <summary>Creates the problem for when a server is running at the member's address, but the peer handshake with it fails.</summary>
     public static Problem HandshakeFailed(MemberStatus member, LinkFailure failure)
     {
         var state = member.IsConnected ? "could not be reconnected" : "is not connected";
@@ -47,7 +56,10 @@ internal static class MemberRules
             $"Member {member.Id} {state}, although a server is running at {failure.Address}: {failure.Why}.", failure.Remedy ?? "");
     }
 
-    /// <summary>Describes a member for which no attempt to connect has failed yet.</summary>
+    /// <summary>
+    /// Creates the problem for a member that is not connected yet, although no connection failure is known. <paramref name="runs"/> says
+    /// whether it answered a test connection.
+    /// </summary>
     public static Problem Connecting(MemberStatus member, bool runs)
     {
         if (runs)
@@ -58,7 +70,10 @@ internal static class MemberRules
             "Run quorate status again.");
     }
 
-    /// <summary>Describes a server that has connected under the id of a member, with another data folder and from elsewhere.</summary>
+    /// <summary>
+    /// Creates the problem for a server that claims this member's id, but has a different data directory and connects from an unexpected
+    /// address.
+    /// </summary>
     public static Problem Misplaced(MemberStatus member, string from) => ProblemKinds.MemberMisplaced.At(
         member.Id,
         $"The server that connected from {from} claims to be member {member.Id}, but has a different data directory. "
@@ -112,12 +127,15 @@ internal static class MemberRules
             ProblemKinds.MemberUnreachable, member, $"is not connected{why}.", "Start it, or check its address and the firewall.");
     }
 
-    /// <summary>Suggests the replace command only if there is a leader that could accept the new data directory.</summary>
+    /// <summary>
+    /// Returns the advice for a member that is running with a different data directory. Suggests quorate members replace only if there is a
+    /// leader that could accept the new directory.
+    /// </summary>
     private static string AdviceForOtherDisk(MemberStatus member, ServerStatus status)
     {
         const string Mount = "If the previous directory is not mounted, mount it and restart the member.";
 
-        // Check the majority too: a leader stays in office for a moment after losing it.
+        // A known leader is not enough: a leader that has lost its majority takes a moment to step down, so check the majority too.
         var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
         if (lacksLeader)
             return Mount;
@@ -144,7 +162,8 @@ internal static class MemberRules
             ProblemKinds.CopiedDirectory, member,
             $"was started from a copy of the same data directory as member {other}, so a mix-up of their disks would go unnoticed.",
             "Fix all other problems first, then follow the guide."),
-        // Last, because --changing can exempt it: after a move, the others try the former address until their restart.
+        // Check this case last, so that it cannot hide another problem when --changing suppresses it. It is expected after a member moves,
+        // because the other members keep trying its old address until they restart.
         { NotReachedBy: [_, ..] others } => NotReached(member, others).WhileChanging($"server.{member.Id}"),
         _ => null,
     };

@@ -2,12 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>What a server knows about a member.</summary>
+/// <summary>The status of one cluster member, as seen by the server that reports it.</summary>
 internal sealed record MemberStatus
 {
     public required int Id { get; init; }
 
-    /// <summary>The address for other members; empty for a single server.</summary>
+    /// <summary>The address at which other members connect to this member; empty for a standalone server.</summary>
     public required string PeerAddress { get; init; }
 
     /// <summary>The address for clients; empty if it is not known.</summary>
@@ -21,53 +21,65 @@ internal sealed record MemberStatus
     public bool HasOtherDisk { get; init; }
 
     /// <summary>
-    /// Another member that started from a copy of the same directory. Reported for one member at a time, so that the operator does not wipe
-    /// a majority.
+    /// The id of another member with the same disk id, because both started from copies of one data directory. The fix is to wipe a member,
+    /// so this is set on only one member at a time, to keep the operator from wiping a majority.
     /// </summary>
     public int? SharesDiskIdWith { get; init; }
 
-    /// <summary>Whether a server of another ensemble runs under its id.</summary>
+    /// <summary>Whether the server running with this member's id belongs to a different cluster.</summary>
     public bool HasOtherEnsemble { get; init; }
 
-    /// <summary>Why no server answers at its address; null if one does, or that is not known.</summary>
+    /// <summary>Why no server answers at this member's address; null if one answers or the reason is unknown.</summary>
     public string? UnreachableReason { get; init; }
 
     /// <summary>The kind of the failure that <see cref="UnreachableReason"/> describes.</summary>
     public DialError? DialError { get; init; }
 
-    /// <summary>Why a server that runs cannot be this member, and what to do; null if there is no such server.</summary>
+    /// <summary>
+    /// The connection problem that keeps this member from participating, such as a failed handshake or a different server using its id;
+    /// null if none was diagnosed.
+    /// </summary>
     public Problem? Obstacle { get; init; }
 
-    /// <summary>Whether the leader says that it does not keep up, or is being repaired.</summary>
+    /// <summary>Whether the leader reports that this member is lagging or is being repaired.</summary>
     public bool IsBehind { get; init; }
 
-    /// <summary>Whether it did not answer, and sends frames in a format version older than the committed version.</summary>
+    /// <summary>
+    /// Whether this member did not answer the status request, and sends peer frames in an older format version than the one the cluster has
+    /// upgraded to.
+    /// </summary>
     public bool SendsOlderFormat { get; init; }
 
-    /// <summary>The members that have answered, and have not reached it at its address lately, or since its start.</summary>
+    /// <summary>
+    /// The ids of the responding members that have not connected to this member's peer address recently, or since this member started.
+    /// </summary>
     public IReadOnlyList<int>? NotReachedBy { get; init; }
 
-    /// <summary>The last connection attempt by one of the members that have not reached it; null if none reported one.</summary>
+    /// <summary>
+    /// The last attempt to connect to this member by one of the members in <c>NotReachedBy</c>; null if none reported an attempt.
+    /// </summary>
     public ContactAttempt? LastAttempt { get; init; }
 
-    // What the member says about itself; null if it did not answer.
+    // The following properties come from the member's own status response, and are null if it did not respond.
 
-    /// <summary>The mode, as in srvr; empty if it serves no clients.</summary>
+    /// <summary>The member's mode as the srvr command reports it, such as leader or follower; empty if it is not serving clients.</summary>
     public string? Mode { get; init; }
 
-    /// <summary>How many entries it is behind the leader in applying the log.</summary>
+    /// <summary>How many fewer log entries this member has applied than the leader.</summary>
     public long? Lag { get; init; }
 
     /// <summary>The number of connected clients.</summary>
     public int? Connections { get; init; }
 
-    /// <summary>The size of its journal and its snapshots, with the space that is reserved for the open segment.</summary>
+    /// <summary>The size of the member's journal and snapshots, including the space preallocated for the current journal segment.</summary>
     public long? DiskBytes { get; init; }
 
-    /// <summary>The members that have answered, and with which it has no link.</summary>
+    /// <summary>The ids of the members that answered the status request, but that this member has no connection to.</summary>
     public IReadOnlyList<int>? NotConnectedTo { get; init; }
 
-    /// <summary>Its disk and its certificates; also null for a release that does not report them.</summary>
+    /// <summary>
+    /// The member's health report on its disks and certificates; null if it did not respond, or runs a release that sends none.
+    /// </summary>
     public HostStatus? Host { get; init; }
 }
 

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The reasons not to add a server as a member.</summary>
+/// <summary>The result of checking a prospective member for problems that would prevent adding it to the cluster.</summary>
 /// <param name="IsStuck">Whether it reports a failing disk or too little free space.</param>
-/// <param name="OtherAccess">An access control setting in which it differs from this server; null for none.</param>
+/// <param name="OtherAccess">An access control setting that differs between that server and this one; null if all match.</param>
 internal sealed record NewcomerStatus(bool IsStuck, string? OtherAccess);

@@ -1,11 +1,14 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Redacts the status for a caller who may not see settings.</summary>
+/// <summary>Redacts the server status for callers who are not allowed to see the server's configuration.</summary>
 internal static class PrivacyRules
 {
     private const string AskAMember = "Run quorate status on a member.";
 
-    /// <summary>The problems that follow from the state of the members, which such a caller sees anyway.</summary>
+    /// <summary>
+    /// The problem kinds whose codes stay visible in a redacted status. They reveal no configuration, only member state that the caller can
+    /// see anyway.
+    /// </summary>
     private static readonly ProblemKind[] OfState =
     [
         ProblemKinds.NoEnsemble, ProblemKinds.NotAMember, ProblemKinds.NoMajority, ProblemKinds.NoLeader,
@@ -15,7 +18,10 @@ internal static class PrivacyRules
         ProblemKinds.DiskFails, ProblemKinds.NameUnknown, ProblemKinds.NameServerSilent, ProblemKinds.LinkDegraded,
     ];
 
-    /// <summary>Removes everything that can reveal paths or keys. Problems that reveal settings are only counted.</summary>
+    /// <summary>
+    /// Returns the status without anything that could reveal file paths or configuration. Problems that would reveal configuration are
+    /// replaced by a count.
+    /// </summary>
     public static ServerStatus WithoutSettings(ServerStatus status)
     {
         var problems = CodesOfState(status.Problems);
@@ -49,7 +55,9 @@ internal static class PrivacyRules
         Host = member.Host is { } host ? WithoutSettings(host) : null,
     };
 
-    /// <summary>Copies only what is named here, so that a new field stays hidden.</summary>
+    /// <summary>
+    /// Redacts a member's health report by copying only an allowlist of fields, so that fields added later are hidden by default.
+    /// </summary>
     private static HostStatus WithoutSettings(HostStatus host) =>
         new(host.FreeBytes, host.CertificateExpires, Problems: null, CannotWrite: host.CannotWrite, CannotCreate: host.CannotCreate);
 }

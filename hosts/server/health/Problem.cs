@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Embedded;
 [JsonConverter(typeof(JsonStringEnumConverter<Severity>))]
 internal enum Severity
 {
-    // First, so that a report without a severity counts as an error.
+    // Error must be the first (default) value, so that a problem deserialized without a severity counts as an error.
     [JsonStringEnumMemberName("error")]
     Error,
     [JsonStringEnumMemberName("note")]
@@ -16,14 +16,18 @@ internal enum Severity
 /// <summary>A kind of problem. Its code never changes, and is a heading in hosts/docs/operating/problems.md.</summary>
 internal sealed record ProblemKind(string Code, Severity Severity)
 {
-    /// <summary>Creates a problem of a member.</summary>
+    /// <summary>Creates a problem of this kind that is attributed to the given member.</summary>
     public Problem At(int member, string detail, string nextStep = "") => new(Code, Severity, member, detail, nextStep);
 
-    /// <summary>Creates a problem of the ensemble, or of a machine whose member the rule does not know.</summary>
+    /// <summary>
+    /// Creates a problem of this kind without a member id, because it affects the whole cluster or the id is filled in later.
+    /// </summary>
     public Problem With(string detail, string nextStep = "") => new(Code, Severity, Member: null, detail, nextStep);
 }
 
-/// <summary>Something that is wrong with a member, or with the ensemble. Only people read Detail and NextStep.</summary>
+/// <summary>
+/// A problem with one member or with the cluster. Detail and NextStep are text for operators; programs must rely on Code instead.
+/// </summary>
 /// <param name="Code">The code of its kind. A member with a newer release can send one that is not in the catalogue.</param>
 /// <param name="Severity">The severity of its kind.</param>
 /// <param name="Member">The id of the member that has the problem; null for the ensemble.</param>
@@ -31,10 +35,13 @@ internal sealed record ProblemKind(string Code, Severity Severity)
 /// <param name="NextStep">What to do; empty if the detail is a log or startup message that already includes the remedy.</param>
 internal sealed record Problem(string Code, Severity Severity, int? Member, string Detail, string NextStep)
 {
-    /// <summary>The keys whose rolling change causes this problem for a while.</summary>
+    /// <summary>
+    /// The configuration keys whose rolling change temporarily causes this problem. quorate status --changing KEY ignores the problem for
+    /// these keys.
+    /// </summary>
     public IReadOnlyList<string> ExpectedWhileChanging
     {
-        get => field ?? [];   // JSON may lack the list
+        get => field ?? [];   // The field is null if the deserialized JSON omitted it.
         init;
     }
 

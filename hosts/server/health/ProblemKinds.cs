@@ -1,10 +1,13 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The catalogue of problems. Situations with the same remedy share a kind.</summary>
-/// <remarks>An error blocks a rolling restart, so use it only for problems that endanger the next restart or need an operator.</remarks>
+/// <summary>All the kinds of problems that quorate status can report. Situations with the same remedy share a kind.</summary>
+/// <remarks>
+/// Severity.Error makes quorate status fail, which blocks a rolling restart. Use it only for problems that endanger the next restart or
+/// need an operator.
+/// </remarks>
 internal static class ProblemKinds
 {
-    // The ensemble
+    // Problems with the cluster as a whole
     public static readonly ProblemKind NoEnsemble = new("no-ensemble", Severity.Error);
     public static readonly ProblemKind CannotJoin = new("cannot-join", Severity.Error);
     public static readonly ProblemKind NotAMember = new("not-a-member", Severity.Error);
@@ -19,7 +22,7 @@ internal static class ProblemKinds
     public static readonly ProblemKind ClientsNeedAllMembers = new("clients-need-all-members", Severity.Note);
     public static readonly ProblemKind WritesStopped = new("writes-stopped", Severity.Error);
 
-    // A member, as the others see it
+    // Problems with one member, as observed by the other members
     public static readonly ProblemKind MemberUnreachable = new("member-unreachable", Severity.Error);
     public static readonly ProblemKind NameUnknown = new("name-unknown", Severity.Error);
     public static readonly ProblemKind NameServerSilent = new("name-server-silent", Severity.Error);
@@ -60,7 +63,7 @@ internal static class ProblemKinds
     public static readonly ProblemKind MyidChanged = new("myid-changed", Severity.Error);
     public static readonly ProblemKind FilesSetAside = new("files-set-aside", Severity.Error);
 
-    // Ports and the log
+    // Problems with ports, client connections and the audit log
     public static readonly ProblemKind PortUnavailable = new("port-unavailable", Severity.Error);
     public static readonly ProblemKind AddressLost = new("address-lost", Severity.Error);
     public static readonly ProblemKind LoopbackName = new("loopback-name", Severity.Error);
@@ -76,13 +79,13 @@ internal static class ProblemKinds
     public static readonly ProblemKind FileReadHangs = new("file-read-hangs", Severity.Error);
     public static readonly ProblemKind FileSuperseded = new("file-superseded", Severity.Error);
 
-    // The next restart
+    // Problems that the next restart would cause
     public static readonly ProblemKind RestartWouldFail = new("restart-would-fail", Severity.Error);
     public static readonly ProblemKind RestartUnchecked = new("restart-unchecked", Severity.Error);
     public static readonly ProblemKind RestartMovesPort = new("restart-moves-port", Severity.Error);
     public static readonly ProblemKind RestartWrongLine = new("restart-wrong-line", Severity.Error);
     public static readonly ProblemKind RestartChangesCertificate = new("restart-changes-certificate", Severity.Error);
 
-    // For a caller who may not see settings
+    // Stands in for the problems that are hidden from a caller who is not allowed to see the configuration
     public static readonly ProblemKind FurtherProblems = new("further-problems", Severity.Error);
 }

@@ -3,14 +3,22 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rules for the restart of a member: what it would change, and whether it may happen now.</summary>
+/// <summary>
+/// The status rules that describe what restarting a member would break, and decide whether a rolling restart may continue.
+/// </summary>
 internal static class RestartRules
 {
-    /// <summary>Whether a problem forbids the next restart of a rolling change of some keys.</summary>
+    /// <summary>
+    /// Whether <paramref name="problem"/> blocks the next step of a rolling restart. Notes do not, nor do problems that are expected while
+    /// the keys in <paramref name="changing"/> are being changed.
+    /// </summary>
     public static bool ForbidsRestart(Problem problem, params IEnumerable<string> changing) =>
         problem.Severity is not Severity.Note && !problem.ExpectedWhileChanging.Intersect(changing).Any();
 
-    /// <summary>Whether to skip the configuration check, because it would report the same problem with less useful advice.</summary>
+    /// <summary>
+    /// Whether the given problem means that the pre-restart configuration check should be skipped. That check would hit the same fault, and
+    /// report it with less useful advice.
+    /// </summary>
     public static bool PreventsCheck(Problem problem) => problem.Is(ProblemKinds.DirectoryHangs) || problem.Is(ProblemKinds.MyidChanged);
 
     public static Problem WouldFail(string refusal) => ProblemKinds.RestartWouldFail.With(
@@ -24,7 +32,9 @@ internal static class RestartRules
         "Before restarting, check the name servers, the disks that hold the configured files, and the machine's load. "
         + "To speed up the check, add names to /etc/hosts or use a key store with fewer iterations.");
 
-    /// <summary>Describes a certificate for clients that a restart would use, and that a reload would refuse.</summary>
+    /// <summary>
+    /// Creates the problem for when a restart would switch the TLS client port to a certificate that a live reload would reject.
+    /// </summary>
     public static Problem ChangesCertificate(FileRefusal refusal)
     {
         var problem = ProblemKinds.RestartChangesCertificate.With(refusal.Why);
@@ -48,7 +58,8 @@ internal static class RestartRules
     }
 
     /// <summary>
-    /// Finds each way in which clients would lose a port. All are reported, because --changing can exempt each one separately.
+    /// Reports if a restart would close or renumber a client port, and if it would move the port to loopback. Both are reported when both
+    /// apply, because --changing can suppress each separately.
     /// </summary>
     public static IEnumerable<Problem> CheckClientPort(ListenAddress? now, ListenAddress? next, string key, bool hasRemoteMembers)
     {

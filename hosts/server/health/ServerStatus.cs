@@ -12,18 +12,21 @@ internal sealed record ServerStatus
 
     public long Term { get; init; }
 
-    /// <summary>Which members are missing for a majority; null if there is one.</summary>
+    /// <summary>A message that says which members this server needs to reach for a majority; null if it has a majority.</summary>
     public string? Missing { get; init; }
 
-    /// <summary>How many more voters can fail until no majority is left; null if no majority is known to work.</summary>
+    /// <summary>How many more voter failures the cluster can tolerate; null if no working majority is known.</summary>
     public int? FailuresSurvived { get; init; }
 
     public int Sessions { get; init; }
 
-    /// <summary>The number of sessions with ZooKeeper's passwords, which everybody can compute.</summary>
+    /// <summary>The number of sessions with ZooKeeper-style session passwords, which anyone can compute.</summary>
     public int GuessableSessions { get; init; }
 
-    /// <summary>The end of the rollback window in this server's configuration; null if there is none, or it is over.</summary>
+    /// <summary>
+    /// When this server stops issuing the ZooKeeper-compatible session passwords that allow a rollback to ZooKeeper; null if no such time
+    /// is configured, or it has passed.
+    /// </summary>
     public DateTimeOffset? RollbackWindowEnd { get; init; }
 
     public int Znodes { get; init; }
@@ -44,20 +47,24 @@ internal sealed record ServerStatus
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
     public required IReadOnlyList<MemberStatus> Members { get; init; }
 
-    /// <summary>The format versions; null while the server belongs to no ensemble, and from a release that has none.</summary>
+    /// <summary>
+    /// The progress of a format upgrade; null if the server has not joined a cluster, or runs a release that does not report it.
+    /// </summary>
     public UpgradeStatus? Upgrade { get; init; }
 
-    /// <summary>The problems with the severity of an error.</summary>
+    /// <summary>The problems with severity Error, which make quorate status fail.</summary>
     public IReadOnlyList<Problem> Problems { get; init; } = [];
 
-    /// <summary>The problems that do not change the exit code of status; null if the report has no such list.</summary>
+    /// <summary>
+    /// The problems with severity Note, which do not affect the exit code of quorate status; null if the server's JSON omits them.
+    /// </summary>
     public IReadOnlyList<Problem>? Notes { get; init; }
 
-    /// <summary>Whether its own server line has the role observer.</summary>
+    /// <summary>Whether this server's own server.N line configures it as an observer.</summary>
     [JsonIgnore]
     public bool IsConfiguredAsObserver { get; init; }
 
-    /// <summary>What the server says about itself; null while it belongs to no ensemble.</summary>
+    /// <summary>This server's own entry in <c>Members</c>; null if it is not a member of a cluster.</summary>
     [JsonIgnore]
     public MemberStatus? Self => Members.FirstOrDefault(member => member.Id == Id);
 }

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The ids by which members compare their settings. If a single key controls a setting, the key is its id.</summary>
+/// <summary>
+/// The identifiers under which members report their settings to each other for comparison. A setting that a single configuration key
+/// controls uses that key as its identifier.
+/// </summary>
 internal static class SettingIds
 {
     /// <summary>The prefix of a value that is a hash of secrets or file contents. Such values never appear in messages.</summary>
@@ -14,11 +17,12 @@ internal static class SettingIds
     public const string ClientAuthority = "client-authority";
 
     /// <summary>
-    /// Present if a member's own certificate is in its trust store. It is not compared itself, but relaxes the CA comparison.
+    /// Reported by a member whose own certificate is in its trust store (pinned). This entry is not compared between members. If each
+    /// member pins its own certificate, they are not required to have the same CA.
     /// </summary>
     public const string PinnedCertificate = "pinned-certificate";
 
-    /// <summary>Returns the name of a setting for people, and the keys that change it.</summary>
+    /// <summary>Returns the display name of the setting with the given id, and the configuration keys that control it.</summary>
     public static (string Name, string[] Keys) Describe(string id) => id switch
     {
         OwnSecret => ($"the first line of {AcceptedSecrets}", [AcceptedSecrets]),

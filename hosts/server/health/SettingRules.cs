@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The rules for the settings and secrets that must be alike on all members.</summary>
+/// <summary>The status rules that detect settings and secrets that differ between members although they must match.</summary>
 internal static class SettingRules
 {
     /// <summary>Returns a problem for each setting that differs among the members that reported it.</summary>
@@ -14,7 +14,8 @@ internal static class SettingRules
         foreach (var setting in settings)
         {
             var variants = setting.GroupBy(static report => report.Value, static report => report.Member.Id).ToList();
-            // As in ZooKeeper's guide, each member may have a certificate of its own in the trust store.
+            // Different issuers are not a problem if each member has its own certificate in the trust store, as in the setup that
+            // ZooKeeper's guide describes.
             var eachHasOwnCertificate = setting.Key == SettingIds.MemberAuthority
                 && variants.Count == setting.Count()
                 && setting.All(static report => SettingOf(report.Member, SettingIds.PinnedCertificate) is not null);
@@ -52,7 +53,9 @@ internal static class SettingRules
         return null;
     }
 
-    /// <summary>Compares where a member listens for clients with its address in the member list.</summary>
+    /// <summary>
+    /// Returns a problem if the address on which the given member listens for clients differs from its client address in the member list.
+    /// </summary>
     public static Problem? CheckClientAddress(MemberStatus member, ServerOptions options, MemberList? list)
     {
         if (!PeerAddress.TryParse(member.Host?.Clients ?? member.Host?.SecureClients ?? "", out var open)

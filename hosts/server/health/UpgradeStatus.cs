@@ -1,15 +1,17 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The progress of an upgrade.</summary>
-/// <param name="Format">The format version that the ensemble has committed.</param>
-/// <param name="NewestFormat">The newest format version that a member supports.</param>
-/// <param name="Obstacles">Why that version cannot be committed now; none if it is committed.</param>
+/// <summary>The progress of a rolling upgrade to a new format version.</summary>
+/// <param name="Format">The format version that the cluster currently uses.</param>
+/// <param name="NewestFormat">The newest format version that any member supports.</param>
+/// <param name="Obstacles">Why the cluster cannot switch to the newest version now; empty if it can, or already has.</param>
 /// <param name="Members">The versions of each member.</param>
 internal sealed record UpgradeStatus(uint Format, uint NewestFormat, IReadOnlyList<string> Obstacles, IReadOnlyList<MemberFormats> Members)
 {
     public bool IsCommitted => Format >= NewestFormat;
 
-    /// <summary>Whether the members that answered support different versions.</summary>
+    /// <summary>
+    /// Whether the responding members differ in the newest format version that they support, because they run different releases.
+    /// </summary>
     public bool IsMixed => Members.Any(member => member.NewestFormat < NewestFormat);
 }
 

@@ -1,14 +1,15 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>The words that several messages for operators share.</summary>
+/// <summary>Text fragments and formatting helpers that several operator messages share.</summary>
 internal static class Wording
 {
     /// <summary>
-    /// The page with a section for each code. Steps that can destroy data appear only there, along with their preconditions.
+    /// The troubleshooting guide, which has a section for each problem code. Remedies that can destroy data appear only in that guide, with
+    /// their preconditions, and not in the messages.
     /// </summary>
     public const string Guide = "hosts/docs/operating/problems.md";
 
-    /// <summary>Where an operator finds the way out if too many disks are lost.</summary>
+    /// <summary>The documentation section on recovering after a majority of the members have lost their disks.</summary>
     public const string LostMajority = "hosts/docs/operating/recovery.md, Lost majority";
 
     public const string HowToBegin = "A new cluster forms once all its members are running and connected.";
@@ -16,7 +17,10 @@ internal static class Wording
         "This is a standalone server without a peer port. See hosts/docs/operating/members.md, From one server to three.";
     public const string AskItsMachine = "If this persists, run quorate status on its machine.";
 
-    /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>
+    /// <summary>
+    /// Returns a template of the command that adds a member or changes its address. For an observer it includes ":observer", because
+    /// running the command without that suffix would promote the member to a voter.
+    /// </summary>
     public static string CommandToAdd(int id, bool isObserver, bool hasClientPort)
     {
         var role = isObserver ? ":observer" : "";
@@ -24,7 +28,10 @@ internal static class Wording
         return $"quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT{role}{clients}\"";
     }
 
-    /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>
+    /// <summary>
+    /// Returns the error message for a data directory that belongs to a multi-member cluster, when the configuration lists no other
+    /// members.
+    /// </summary>
     public static string LacksLines(string folder) =>
         $"{folder} belongs to a cluster whose other members are missing from the configuration. Add server lines for all members.";
 

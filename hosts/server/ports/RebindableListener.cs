@@ -3,10 +3,10 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>A port that can be replaced while the server runs. Connections through the previous port stay open.</summary>
+/// <summary>A listener that can move to another address while the server runs. Connections accepted at the old address stay open.</summary>
 /// <remarks>
-/// The new port is bound before the previous one is closed. If that fails, the previous one stays open and binding is retried. If two
-/// members on one machine swap their ports, one of them must close its port first. So each does that once, for a moment.
+/// The new port is bound before the old one is closed. If binding fails, the old port stays open and binding is retried. Two members on one
+/// machine that swap ports would then wait for each other forever, so in that case each briefly closes its old port, once.
 /// </remarks>
 internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, ILogger log) : IDisposable
 {
@@ -16,7 +16,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     private readonly object _gate = new();
     private IListener? _current;
-    private ListenAddress? _address;    // of the current listener
+    private ListenAddress? _address;    // The address that the current listener is bound to.
     private ListenAddress? _wanted;
     private volatile ListenAddress? _misnamed;   // the current address, if its name no longer resolves to this machine
     private Task _lookUp = Task.CompletedTask;
@@ -35,16 +35,19 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     /// <summary>The address on which the port listens; null while it is not bound.</summary>
     public IPAddress? Address => Volatile.Read(ref _current)?.Local.Address;
 
-    /// <summary>The bound port as host:port, with the requested host; empty while there is none, or its address is lost.</summary>
+    /// <summary>
+    /// The bound address as host:port, with the host as configured rather than resolved. Empty if the port is not bound, or if this machine
+    /// no longer has the bound IP address.
+    /// </summary>
     public string Bound => Address is not { } address || LocalNames.IsForeign(address) ? "" : $"{Volatile.Read(ref _address)}";
 
     /// <summary>Why the wanted port is not bound; null if it is.</summary>
     public string? Problem { get; private set; }
 
     /// <summary>
-    /// Binds the first port. If a port from the member list is in use, the server starts anyway: its list may be out of date, and the other
-    /// members have a newer one. A member also waits for its own host name to resolve, since a new pod or machine often gets its DNS record
-    /// after it starts.
+    /// Binds the listener at startup. Two kinds of failure are retried in the background instead of failing startup. An address from the
+    /// member list may be outdated, and the server must run to learn a newer list. A member's own host name may not resolve yet, since a
+    /// new pod or machine often gets its DNS record after it starts.
     /// </summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public void Bind(ListenAddress address, bool isMember)
@@ -58,7 +61,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
         catch (StartRefusedException e) when (address.IsListed || ((isMember || address.Line is not null) && address.MayResolveLater(e)))
         {
-            // After a move of all machines, the members must meet at their configured addresses to correct the list.
+            // The address in the member list does not lead to this machine, so listen on the configured address for now. If the whole
+            // cluster has moved, the members can only reach each other, and update the list, at their configured addresses.
             if (address.Configured is { Host: { } host } configured && !ListenAddress.IsAny(host)
                 && e.InnerException is SocketException { SocketErrorCode: var error }
                 && (error is SocketError.AddressNotAvailable or SocketError.HostNotFound
@@ -77,7 +81,10 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         return new(PortFaultKind.NameIsLoopback, _address, address);
     }
 
-    /// <summary>Looks the host up again. The port follows it to another address of this machine, but not to loopback.</summary>
+    /// <summary>
+    /// Resolves the listener's host name again. If the name now points to a different address of this machine, the listener rebinds there,
+    /// unless that is a loopback address.
+    /// </summary>
     public Task CheckName() => _lookUp = !_lookUp.IsCompleted || _address is not { Host: { } host } named || IPAddress.TryParse(host, out _)
         ? _lookUp : HostConnector.OnOwnThread(() =>
         {
@@ -100,7 +107,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         });
 
     /// <summary>
-    /// Returns a fault if the bound address no longer belongs to this machine or host name, which the socket cannot detect.
+    /// Returns a fault if this machine no longer has the bound IP address, or the host name no longer resolves to it. The listening socket
+    /// itself reports no error in either case.
     /// </summary>
     public PortFault? FindLostAddress()
     {
@@ -200,7 +208,10 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
     }
 
-    /// <summary>Closes the previous port first: the new address may have the same port, or another member may wait for it.</summary>
+    /// <summary>
+    /// Closes the current listener, and then binds the new address, retrying until the timeout. This order is needed if both addresses use
+    /// the same port, or if another member is waiting to bind the current port.
+    /// </summary>
     private async Task CloseAndReplace(ListenAddress address, TimeSpan timeout)
     {
         _mayBeSwapped = false;
@@ -221,7 +232,10 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
             }
     }
 
-    /// <summary>Opens a substitute for the wanted port, unless one is open.</summary>
+    /// <summary>
+    /// If no listener is open, tries to listen on the fallback address <paramref name="substitute"/> until the desired address can be
+    /// bound.
+    /// </summary>
     private void TryOpen(ListenAddress? substitute)
     {
         try
@@ -231,7 +245,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
         catch (StartRefusedException)
         {
-            // Another process has taken the port. Retry both.
+            // The fallback address is unavailable too. MoveToWanted keeps retrying.
         }
     }
 

@@ -1,8 +1,8 @@
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// The listeners of a server: for members, for clients, and for clients with TLS. The configuration sets their ports. A reconfig can
-/// change the first two while the server runs.
+/// Manages a server's three listeners: the peer port, the plaintext client port and the TLS client port. Their addresses come from the
+/// configuration, but a reconfig can move the peer and plaintext ports while the server runs.
 /// </summary>
 /// <remarks><see cref="Bind()"/> binds the ports.</remarks>
 /// <param name="options">The options of the server.</param>
@@ -35,12 +35,17 @@ internal sealed class ServerListeners(
     /// </summary>
     public string? BoundClients => _clients?.Bound;
 
-    /// <summary>The same for the port with TLS.</summary>
+    /// <summary>
+    /// The TLS client port as host:port; empty while it is not bound or its IP address is lost, and null if the server has none.
+    /// </summary>
     public string? BoundSecureClients => _secureClients?.Bound;
 
-    /// <summary>This server's client address from the member list, if the port is bound accordingly; otherwise empty.</summary>
+    /// <summary>
+    /// This server's client address as written in the member list, once the client port has been bound to match it; otherwise empty.
+    /// </summary>
     /// <remarks>
-    /// Other members cannot infer this from the bound address, because clientPortAddress restricts a line that has no host.
+    /// It tells other members that an address change has taken effect. The bound address alone cannot show that, because it also depends on
+    /// this server's clientPortAddress when the member list gives no host.
     /// </remarks>
     public string AppliedClients => Volatile.Read(ref _list) is { } list
         && string.Equals(BoundClients, MemberListPorts.Clients(options, list)?.ToString(), StringComparison.OrdinalIgnoreCase)
@@ -54,13 +59,16 @@ internal sealed class ServerListeners(
     {
         // Bind outside the lock: DNS may be slow, and the kernel thread takes the same lock.
         var list = Volatile.Read(ref _list);
-        // Port conflicts must not fail startup if they come from the member list, because only a running member learns a corrected list, or
-        // during a takeover, after which this is the only service.
+        // Fail startup if two listeners share a port, with two exceptions. Ports from the member list are skipped, because only a running
+        // member can receive a corrected list. The check is also skipped during a takeover from ZooKeeper, where failing would leave no
+        // service running.
         if (options.BeforeServing is null)
             ListenAddress.RefuseShared(Array.FindAll(MemberListPorts.All(options, list), static it => !it.IsListed));
-        Bind(_secureClients, options.SecureClients);   // first, because the list may name this port for plain clients
+        // Bind the TLS port first, so that it wins if the member list gives the same port number for plaintext clients.
+        Bind(_secureClients, options.SecureClients);
         Bind(_clients, MemberListPorts.Clients(options, list));
-        // Last, because a running ZooKeeper has its peer port only while it leads.
+        // Bind the peer port last. ZooKeeper binds its peer port only while it is the leader, so during a takeover this server could
+        // otherwise take the port from a ZooKeeper that is still running.
         Bind(_peers, _peers is null ? null : MemberListPorts.Peers(options, list));
         lock (_gate)
         {

@@ -1,6 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A socket at a <see cref="SocketGate"/>. A step is the code from an awaited <see cref="TakeTurn"/> to the next wait.</summary>
+/// <summary>
+/// An accepted socket that is waiting for admission by a <see cref="SocketGate"/>. The gate schedules the connection's setup in steps: a
+/// step is the code that runs from an awaited <see cref="TakeTurn"/> until the connection next has to wait.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and a worker may cancel it after the end of the socket.")]
 internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress address, TimeSpan silenceMax)
     : PendingConnection(SocketListener.KeyOf(address), silenceMax)
@@ -13,10 +16,10 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
 
     public Socket Socket => socket;
 
-    /// <summary>Cancelled when the gate has dismissed the connection.</summary>
+    /// <summary>Is canceled when the admission gate drops this connection.</summary>
     public CancellationToken Dismissed => _dismissed.Token;
 
-    /// <summary>Enters the gate. Returns false if the gate is full, or has stopped.</summary>
+    /// <summary>Registers this connection with the admission gate. Returns false if the gate is full or has stopped.</summary>
     public bool TryEnter(int? room)
     {
         using var access = gate.Lock();
@@ -24,7 +27,10 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         return Dismissal == Dismissal.None;
     }
 
-    /// <summary>Resumes the caller in its next step. The result is false if the connection was dismissed instead.</summary>
+    /// <summary>
+    /// Returns an awaitable that completes when the admission gate lets this connection run its next setup step. Its result is false if the
+    /// gate dropped the connection instead.
+    /// </summary>
     public Turn TakeTurn() => new(this);
 
     /// <inheritdoc cref="AdmissionGate.TryOpen"/>
@@ -48,7 +54,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         access.Gate.RecordAnswer(this, access.Now);
     }
 
-    /// <summary>Leaves the gate, in any state.</summary>
+    /// <summary>Removes this connection from the admission gate. It may be called in any state.</summary>
     public void Leave(bool byClient = false)
     {
         using var access = gate.Lock();
@@ -60,10 +66,12 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         if (!SocketPeek.HasEnded(socket))
             return false;
         if (NeedsSlot)
-            return true;   // a TLS handshake cannot finish without another client message
+            return true;   // The client has stopped sending, so its TLS handshake can never finish.
         Span<byte> buffer = stackalloc byte[FirstBytes.Max];
         var unread = SocketPeek.Unread(socket, buffer);
-        return unread.Length < buffer.Length && FirstBytes.AskOnlyForSession(unread);   // the scheduler checks longer requests
+        // A client that has closed its side counts as gone if it only asked for a session. Input that fills the buffer cannot be judged
+        // here, and is left to the scheduler.
+        return unread.Length < buffer.Length && FirstBytes.AskOnlyForSession(unread);
     }
 
     public override void BeginStep()
@@ -79,7 +87,10 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         });
     }
 
-    /// <summary>Resumes a pending wait for a turn, which avoids an exception. Otherwise cancels the token.</summary>
+    /// <summary>
+    /// Tells the connection's task that the gate has dropped it. A task that is awaiting <c>TakeTurn</c> is resumed with false, which
+    /// avoids an exception. Otherwise the <c>Dismissed</c> token is canceled.
+    /// </summary>
     public override void Dismiss() => gate.Workers.Post(TakeContinuation() ?? _dismissed.Cancel);
 
     private Action? TakeContinuation() => Interlocked.Exchange(ref _continuation, null);
@@ -96,7 +107,10 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         access.Gate.RequestTurn(this, access.Now);
     }
 
-    /// <summary>The awaiter for a turn. It completes synchronously if the caller is already in a step.</summary>
+    /// <summary>
+    /// The awaiter that <c>TakeTurn</c> returns. It completes synchronously if the current thread is already running a setup step of this
+    /// connection.
+    /// </summary>
     public readonly struct Turn(PendingSocket pending) : INotifyCompletion
     {
         public bool IsCompleted => t_inStep == pending;

@@ -1,7 +1,12 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>An <see cref="AdmissionGate"/> with a lock, a clock, and the threads that run its steps. Thread-safe.</summary>
-/// <remarks>The ports for clients share one. The port for members has its own, so neither side waits behind the other.</remarks>
+/// <summary>
+/// A thread-safe wrapper around an <see cref="AdmissionGate"/>, which paces the setup of new connections. It adds a lock, a clock, and the
+/// worker threads that run the setup steps.
+/// </summary>
+/// <remarks>
+/// The client ports share one gate. The peer port has its own, so that members and clients never queue behind each other.
+/// </remarks>
 internal sealed class SocketGate(string name, AdmissionLimits limits)
 {
     private readonly object _lock = new();
@@ -24,17 +29,25 @@ internal sealed class SocketGate(string name, AdmissionLimits limits)
     /// <summary>Called under the lock when <see cref="Report"/> or <see cref="IsOverloaded"/> has changed.</summary>
     public Action? Reported { get; init; }
 
-    /// <summary>Raised under the lock with the length that the backlog of each port may have; null for the configured one.</summary>
+    /// <summary>
+    /// Raised under the lock when the ports' listen backlog should change. The argument is the new length, or null to restore the
+    /// configured length.
+    /// </summary>
     public event Action<int?>? BacklogChanged;
 
-    /// <summary>Locks the gate until the result is disposed. Then the gate advances.</summary>
+    /// <summary>
+    /// Locks the admission gate until the result is disposed. Disposing it also lets the gate start any connection setup steps that can now
+    /// run.
+    /// </summary>
     public Access Lock()
     {
         Monitor.Enter(_lock);
         return new(this, SystemClock.Instant());
     }
 
-    /// <summary>Counts the time that an accept has taken. The task completes when the port may accept again.</summary>
+    /// <summary>
+    /// Records how long accepting a connection took. The returned task completes when the listener may accept the next one.
+    /// </summary>
     public Task Accepted(TimeSpan time, bool wasBacklogEmpty)
     {
         using var access = Lock();
@@ -91,7 +104,10 @@ internal sealed class SocketGate(string name, AdmissionLimits limits)
         Reported?.Invoke();
     }
 
-    /// <summary>The locked gate, and the time.</summary>
+    /// <summary>
+    /// Gives access to the admission gate while its lock is held, along with the time at which it was locked. Disposing it releases the
+    /// lock.
+    /// </summary>
     public readonly struct Access(SocketGate owner, Instant now) : IDisposable
     {
         public AdmissionGate Gate => owner._gate;

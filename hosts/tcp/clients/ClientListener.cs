@@ -6,8 +6,8 @@ internal sealed class ClientListener(
     : SocketListener(Bind(address, backlog), services.Log)
 {
     /// <summary>
-    /// The size of the system's send and receive buffers for a connection. By default they grow to megabytes, so that a client which does
-    /// not read could fill them with replies and further requests.
+    /// The sizes of a connection's OS send and receive buffers. Without a fixed size they grow to megabytes, and a client that never reads
+    /// could tie up that memory with unread replies and queued requests.
     /// </summary>
     private const int SendBufferBytes = 256 << 10, ReceiveBufferBytes = 128 << 10;
 
@@ -16,10 +16,13 @@ internal sealed class ClientListener(
     /// <summary>Enough bytes for a ConnectRequest.</summary>
     private const int PeekBytes = 64;
 
-    /// <summary>How long a failed handshake counts for maxClientCnxns. Otherwise one address could take all CPU time with them.</summary>
+    /// <summary>
+    /// How long a connection keeps counting against maxClientCnxns after its TLS handshake fails. Without this penalty, one address could
+    /// use up all CPU time with failing handshakes.
+    /// </summary>
     private static readonly TimeSpan FailurePenalty = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a client may take for its first byte on a port that has only TLS.</summary>
+    /// <summary>How long a TLS-only port waits for a new client's first byte before closing the connection.</summary>
     private static readonly TimeSpan TlsSilenceMax = TimeSpan.FromSeconds(3);
 
     private readonly int _backlogMax = backlog < 0 ? int.MaxValue : Math.Max(1, backlog);
@@ -27,7 +30,10 @@ internal sealed class ClientListener(
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
 
-    /// <summary>Linux only: other systems cannot resize a listen backlog, or reject connections that overflow it.</summary>
+    /// <summary>
+    /// Whether the listener may slow down accepting under load. This is Linux-only, because other systems either cannot resize a listen
+    /// backlog, or refuse the connections that overflow it.
+    /// </summary>
     private static bool CanPace => OperatingSystem.IsLinux();
 
     private bool NeedsTls => tls is not null && !AcceptsPlain;
@@ -94,7 +100,10 @@ internal sealed class ClientListener(
         socket.Dispose();
     }
 
-    /// <summary>Returns the limit on connections that have not finished their TLS handshake: the remaining connection capacity.</summary>
+    /// <summary>
+    /// Returns the remaining connection capacity, which the admission gate uses to limit unfinished TLS handshakes; null on a port without
+    /// TLS.
+    /// </summary>
     private int? Room()
     {
         if (tls is null)
@@ -104,8 +113,8 @@ internal sealed class ClientListener(
     }
 
     /// <summary>
-    /// Admits the connection and starts its receive loop. The loop is not awaited, because each suspended async method costs memory per
-    /// client.
+    /// Admits the connection and starts its receive loop. The loop is not awaited, because that would keep this method's state machine in
+    /// memory for every connected client.
     /// </summary>
     private async Task Serve(PendingSocket pending, IPEndPoint remote)
     {
@@ -115,7 +124,8 @@ internal sealed class ClientListener(
         {
             if (pending.TryEnter(Room()) && await Open(pending, plain, remote) is { } client)
             {
-                // .NET receives can keep completing synchronously. Yield, or the loop could occupy a gate worker indefinitely.
+                // Leave the admission gate's worker thread before starting the receive loop. Receives can keep completing synchronously, so
+                // the loop could otherwise occupy that worker indefinitely.
                 if (pending.NeedsSlot || plain is not PolledTransport)
                     await Task.Yield();
                 client.Ended = () => Release(socket, remote, TimeSpan.Zero);
@@ -137,7 +147,10 @@ internal sealed class ClientListener(
         Release(socket, remote, pending is { NeedsSlot: true, Steps: > 0 } ? FailurePenalty : TimeSpan.Zero);
     }
 
-    /// <summary>Takes a connection through the gate. Returns null if it has ended there.</summary>
+    /// <summary>
+    /// Waits for the client's first bytes and for its turn at the admission gate, and performs the TLS handshake if needed. Returns null if
+    /// the connection is closed or rejected along the way.
+    /// </summary>
     private async ValueTask<ClientSocket?> Open(PendingSocket pending, PlainTransport plain, IPEndPoint remote)
     {
         var socket = pending.Socket;
@@ -157,7 +170,9 @@ internal sealed class ClientListener(
         if (connection is not var (transport, verifiedIdentities) || !pending.TryOpen())
             return null;
         if (kind == FrameKind.Frame)
-            pending.RecordRequest();   // in this step, or the gate would open all others before the first is read
+            // Tell the admission gate about the waiting request now. If that were left to the receive loop, the gate would admit all queued
+            // connections before it had counted a single request.
+            pending.RecordRequest();
         return new(transport, remote, verifiedIdentities, services)
         {
             PendingConnection = pending,
@@ -166,8 +181,8 @@ internal sealed class ClientListener(
     }
 
     /// <summary>
-    /// Waits for the first bytes or a close. Uses the poller where possible: after a single async .NET wait on a socket, every request also
-    /// wakes .NET's polling thread.
+    /// Waits until the client sends data or closes the connection. Uses the server's own poller where possible, because one async .NET
+    /// receive registers the socket with .NET's polling thread, which every later request would then wake too.
     /// </summary>
     private async ValueTask WaitForBytes(PendingSocket pending, PlainTransport plain)
     {

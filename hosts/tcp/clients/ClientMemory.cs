@@ -1,31 +1,37 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// The host's part of the client memory budget. Reports buffer usage to the server, and limits the buffers to the remaining budget
-/// (kernel/docs/design/flow.md#the-budget-of-clients). Kernel thread only.
+/// Enforces the client memory budget for network buffers, which the kernel cannot see. Measures the buffers for the kernel, and limits them
+/// to the part of the budget that the kernel has not used (kernel/docs/design/flow.md#the-budget-of-clients). Kernel thread only.
 /// </summary>
 internal sealed class ClientMemory(Settings settings, Limits limits, ClientServices services, ConnectionLimiter connections)
 {
-    /// <summary>The objects of a connection, and its usual buffers.</summary>
+    /// <summary>The estimated memory cost of a plaintext connection: its objects and its default-size buffers.</summary>
     public const int PlainConnectionBytes = 10 << 10;
 
-    /// <summary>The same with TLS. The state of the TLS library is larger, but most of it lies outside of the heap.</summary>
+    /// <summary>
+    /// The estimated heap cost of a TLS connection. The TLS library uses more memory than this, but mostly outside the managed heap.
+    /// </summary>
     public const int TlsConnectionBytes = 22 << 10;
 
-    /// <summary>A connection that waits at the gate has no buffers yet.</summary>
+    /// <summary>The estimated memory cost of a connection that is waiting for admission, and so has no buffers yet.</summary>
     private const int WaitingConnectionBytes = 3 << 10;
 
     private Instant _looksAt = Instant.Never;
 
     /// <summary>
-    /// The memory in OS socket buffers. It is measured often enough that unmeasured growth fits in the headroom that large reads leave.
+    /// Tracks the memory in OS socket buffers. They are measured again whenever traffic reaches 1/32 of the client budget, so that
+    /// unmeasured growth fits in the part of the budget that large reads must leave free.
     /// </summary>
     public SocketMemory Sockets { get; } = new(limits.ClientBytes / 32);
 
-    /// <summary>When the next batch must run at the latest.</summary>
+    /// <summary>The time by which the kernel thread must call <c>Enforce</c> again, even if no input arrives.</summary>
     public Instant NextDeadline => Instant.Earlier(_looksAt, Sockets.NextDeadline);
 
-    /// <summary>Returns the current size of the process and OS buffers, including the bytes that the scheduler has queued.</summary>
+    /// <summary>
+    /// Returns the memory that client buffers currently use on the heap and in OS sockets, including the <paramref name="queuedBytes"/> of
+    /// requests that wait in the scheduler.
+    /// </summary>
     public HostBuffers Measure(Server server, long queuedBytes)
     {
         var own = MeasureHeap(server, queuedBytes);

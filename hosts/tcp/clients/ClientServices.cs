@@ -7,36 +7,49 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Log">The log for refused connections, with a rate limit.</param>
 internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget Budget, int FrameBytesMax, ILogger Log)
 {
-    /// <summary>The limit for the memory of incomplete requests.</summary>
+    /// <summary>The memory budget for partially received requests.</summary>
     public RequestBudget Requests { get; init; } = new(long.MaxValue);
 
-    /// <summary>The same for the connections that still have to log in; null if the server requires no login.</summary>
+    /// <summary>
+    /// A separate memory budget for the partially received requests of clients that have not authenticated yet; null if the server does not
+    /// require authentication.
+    /// </summary>
     public RequestBudget? Logins { get; init; }
 
-    /// <summary>The large receive buffers that sockets may have.</summary>
+    /// <summary>Limits how many client sockets may have a large OS receive buffer.</summary>
     public LargeReceiveBuffers LargeReceiveBuffers { get; init; } = new(int.MaxValue);
 
-    /// <summary>The admission gate of all ports for clients.</summary>
+    /// <summary>The admission gate that paces new connections, shared by all client ports.</summary>
     public SocketGate Gate { get; init; } = CreateGate(new(), new(), Mailbox);
 
-    /// <summary>The connections that were refused because of a limit.</summary>
+    /// <summary>Counts the connections that were rejected because a limit was reached.</summary>
     public RefusedConnections Refused { get; } = new(Mailbox);
 
     /// <summary>The number of file descriptors that client connections must not take; null for the default.</summary>
     public int? ReservedDescriptors { get; init; }
 
-    /// <summary>Returns whether the operator has listed a digest id; null if there is no list.</summary>
+    /// <summary>
+    /// A function that returns whether a digest identity is listed in quorate.digestFile; null if that file is not configured.
+    /// </summary>
     public Func<string, bool>? IsListedDigest { get; init; }
 
-    /// <summary>Creates <see cref="Logins"/>. It holds a few of the largest Kerberos tickets, however small the budget is.</summary>
+    /// <summary>
+    /// Creates the <see cref="Logins"/> budget if authentication is required. It is at least 512 KiB, so that a few maximum-size Kerberos
+    /// tickets fit even if the client memory budget is small.
+    /// </summary>
     public static RequestBudget? CreateLogins(Settings settings, Limits limits) =>
         settings.RequiresVerifiedIdentity || settings.RequiredSchemes.Count > 0 ? new(Math.Max(limits.ClientBytes / 16, 512 << 10)) : null;
 
-    /// <summary>Creates <see cref="LargeReceiveBuffers"/>. Together they have half the size of the budget.</summary>
+    /// <summary>
+    /// Creates <see cref="LargeReceiveBuffers"/>, allowing as many large buffers as fit in half of the client memory budget.
+    /// </summary>
     public static LargeReceiveBuffers CreateLargeReceiveBuffers(Limits limits) =>
         new((int)Math.Clamp(limits.ClientBytes / 2 / SystemBuffers.LargeReceiveBytes, 1, int.MaxValue));
 
-    /// <summary>Creates a gate that leaves one CPU for established clients, and wakes the kernel when its report changes.</summary>
+    /// <summary>
+    /// Creates the admission gate for client connections. Its workers leave one CPU free for established clients, and it wakes the kernel
+    /// thread whenever its load report changes.
+    /// </summary>
     public static SocketGate CreateGate(Settings settings, Limits limits, Mailbox<QueuedInput> mailbox) =>
         new("quorate gate", AdmissionLimits.ForClients(settings, limits, workers: Math.Max(1, Environment.ProcessorCount - 1)))
         {

@@ -7,19 +7,21 @@ namespace Quorate.Hosts.Tcp;
 internal enum PauseReasons : byte
 {
     None = 0,
-    /// <summary>The kernel's scheduler has paused it.</summary>
+    /// <summary>The kernel's scheduler has paused the connection to apply backpressure.</summary>
     Kernel = 1,
-    /// <summary>Too many of its requests are queued.</summary>
+    /// <summary>Too many bytes of the connection's requests are waiting to be processed.</summary>
     QueuedRequests = 2,
-    /// <summary>It has begun a large frame, and the kernel has yet to say whether the frames before it were a login.</summary>
+    /// <summary>
+    /// The client has started sending a large frame, and the kernel has not yet confirmed whether its earlier frames authenticated it.
+    /// </summary>
     Login = 4,
     /// <summary>All reasons.</summary>
     All = Kernel | QueuedRequests | Login,
 }
 
 /// <summary>
-/// A client connection. Its loop receives bytes and passes each buffer with its complete frames to the kernel thread as one input. So bytes
-/// are not copied, and a burst of requests costs one input. The beginning of an incomplete frame is copied to the next buffer.
+/// A client connection. Its receive loop hands each buffer of complete frames to the kernel thread as a single input, so those frames are
+/// not copied, and a burst of requests takes one mailbox entry. Only a trailing partial frame is copied to the next buffer.
 /// </summary>
 /// <remarks>
 /// The loop may run on the thread that polls the sockets, so it never blocks. The connection is released when both the loop and the output
@@ -33,7 +35,9 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Stop reading at this many unprocessed bytes; resume at half.</summary>
     private const int QueuedBytesMax = 64 << 10;
 
-    /// <summary>The longest frame that a login needs: a sasl packet with the largest token.</summary>
+    /// <summary>
+    /// The largest frame that a client may send before it has completed required authentication: a SASL packet with a maximum-size token.
+    /// </summary>
     private const int LoginFrameBytesMax = RequestHeader.Length + sizeof(int) + SaslExchanges.TokenBytesMax;
 
     private static readonly byte[] TlsHandshake = [0x16, 0x03];
@@ -44,7 +48,8 @@ internal sealed class ClientSocket : ScheduledConnection
     private readonly ClientServices _services;
     private FrameSplitter _splitter;
     private int _receiveBytes = ReceiveBytesMin;
-    private RequestBudget _budget;   // the login budget, until the kernel has confirmed the login
+    // The budget charged for large partial requests: Logins until the client has completed required authentication, and otherwise Requests.
+    private RequestBudget _budget;
     private RequestBudget.Share? _largeRequest;
     private volatile bool _hasLoggedIn;
     private LargeReceiveBuffers.Claim? _largeReceiveBuffer;
@@ -92,7 +97,10 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Whether reading is paused.</summary>
     public bool IsPaused => Volatile.Read(ref _resumed) is not null;
 
-    /// <summary>The SASL exchange; null before the first sasl packet. Used by one evaluation at a time.</summary>
+    /// <summary>
+    /// The state of this client's SASL authentication; null before its first SASL packet. It needs no lock, because a client's packets are
+    /// evaluated one at a time.
+    /// </summary>
     public ISaslExchange? Sasl { get; set; }
 
     public override bool IsCongested => Output.Congested;
@@ -101,14 +109,17 @@ internal sealed class ClientSocket : ScheduledConnection
 
     public override bool IsOutputOver => Output.IsOver;
 
-    /// <summary>The connection at the admission gate; null after the first reply, and if it came through no gate.</summary>
+    /// <summary>
+    /// This connection's entry in the admission gate; null after the first reply, or if the connection bypassed the gate.
+    /// </summary>
     public PendingSocket? PendingConnection { get; set; }
 
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
 
     /// <summary>
-    /// How long a closing connection waits for its last replies to be read. Four-letter words get longer, since a person may use a pager.
+    /// How long a closing connection waits for the client to read its last replies. The wait is longer after a four-letter command, because
+    /// a person may be reading the output through a pager.
     /// </summary>
     private TimeSpan CloseTimeout => TimeSpan.FromSeconds(_hasAskedWord && !_serverStops ? 20 : 2);
 
@@ -144,14 +155,19 @@ internal sealed class ClientSocket : ScheduledConnection
         EndDirection();
     }
 
-    /// <summary>Tells the gate of the first reply. Kernel thread only.</summary>
+    /// <summary>
+    /// Tells the admission gate that this connection has received its first reply, which completes its admission. Kernel thread only.
+    /// </summary>
     public void EndAdmission()
     {
         PendingConnection?.RecordAnswer();
         PendingConnection = null;
     }
 
-    /// <summary>Continues with a large frame, after the kernel has handled the frames before it. Kernel thread only.</summary>
+    /// <summary>
+    /// Records whether the client has authenticated, and resumes the receive loop, which paused in <c>CheckLogin</c> to wait for that
+    /// answer. Kernel thread only.
+    /// </summary>
     public void LoginChecked(bool hasLoggedIn)
     {
         _hasLoggedIn = hasLoggedIn;
@@ -168,7 +184,10 @@ internal sealed class ClientSocket : ScheduledConnection
         ReceiveBuffers.Return(buffer, ofClient: true);
     }
 
-    /// <summary>Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end.</summary>
+    /// <summary>
+    /// Sets or clears a reason to pause reading. A closing connection is never paused, because its receive loop must keep running to see
+    /// the end of the stream and exit.
+    /// </summary>
     public void SetPaused(PauseReasons reason, bool isPaused)
     {
         TaskCompletionSource? resumed;
@@ -178,7 +197,10 @@ internal sealed class ClientSocket : ScheduledConnection
         resumed?.SetResult();
     }
 
-    /// <summary>Counts an input as processed. Its memory is free. Kernel thread only.</summary>
+    /// <summary>
+    /// Subtracts a processed input's <paramref name="bytes"/> from the connection's queued total, and resumes reading once that total has
+    /// fallen to half its limit. Kernel thread only.
+    /// </summary>
     public void Processed(int bytes)
     {
         TaskCompletionSource? resumed = null;
@@ -219,7 +241,10 @@ internal sealed class ClientSocket : ScheduledConnection
         Abort();
     }
 
-    /// <summary>Receives until the client closes the connection. Returns the fault in the received bytes; empty if none.</summary>
+    /// <summary>
+    /// Runs the receive loop until the connection ends. Returns a description of the protocol error that ended it, or an empty string if
+    /// there was none.
+    /// </summary>
     private async ValueTask<string> Receive()
     {
         var buffer = ReceiveBuffers.Rent(_receiveBytes);
@@ -227,7 +252,7 @@ internal sealed class ClientSocket : ScheduledConnection
         {
             var filled = 0;
             var received = 0;
-            var isLoginChecked = false;   // for the frame that is incomplete
+            var isLoginChecked = false;   // Whether CheckLogin has already run for the frame that is being received.
             while (true)
             {
                 if (Volatile.Read(ref _resumed) is { } resumed)
@@ -247,7 +272,8 @@ internal sealed class ClientSocket : ScheduledConnection
                     RequestLargeReceiveBuffer(received);
                 if (filled == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer, ofClient: true);
-                if (!_isClosing)   // an evicted connection must not take its memory again
+                // Eviction has already released this connection's share of the budget, so do not charge a closing connection again.
+                if (!_isClosing)
                     ChargeBuffer(buffer.Length);
                 received = await _inputs.Receive(buffer.AsMemory(filled));
                 if (received == 0)
@@ -255,7 +281,9 @@ internal sealed class ClientSocket : ScheduledConnection
                 HostMeters.BytesReceived.Add(received);
                 if (_isClosing)
                     continue;
-                if (_largeRequest is not null && !Output.Congested)   // a congested client is paused by its own fault
+                // Protect the partial request from eviction while the server processes these bytes. A client that is not reading its
+                // replies gets no protection, because it causes the delay itself.
+                if (_largeRequest is not null && !Output.Congested)
                     _budget.Protect(_largeRequest);
                 filled += received;
                 AdaptReceiveBytes(filled, buffer.Length);
@@ -297,9 +325,10 @@ internal sealed class ClientSocket : ScheduledConnection
     }
 
     /// <summary>
-    /// Waits until the kernel has handled the earlier frames, and leaves the login budget if they authenticated the client.
+    /// Asks the kernel whether the frames received so far have authenticated the client, and waits for the answer. If they have, switches
+    /// the connection from the budget for unauthenticated clients to the normal request budget.
     /// </summary>
-    /// <returns>False if the server has ended.</returns>
+    /// <returns>False if the server has stopped.</returns>
     private async ValueTask<bool> CheckLogin()
     {
         SetPaused(PauseReasons.Login, true);
@@ -336,7 +365,10 @@ internal sealed class ClientSocket : ScheduledConnection
         }
     }
 
-    /// <summary>Finds the total length of the complete frames, or of one four-letter word. Returns why splitting stopped.</summary>
+    /// <summary>
+    /// Sets <paramref name="whole"/> to the total length of the complete frames, or the four-letter command, at the start of the buffer.
+    /// Returns what ended the scan: a partial frame, an invalid frame, or a four-letter command.
+    /// </summary>
     private FrameKind Split(ReadOnlySpan<byte> buffered, out int whole)
     {
         whole = 0;
@@ -370,7 +402,10 @@ internal sealed class ClientSocket : ScheduledConnection
         }
     }
 
-    /// <summary>Call under the lock. Returns a task source to complete outside of it.</summary>
+    /// <summary>
+    /// Sets or clears a pause reason; the caller must hold the lock. If reading can resume, returns the task source that wakes the receive
+    /// loop. The caller must complete it after releasing the lock.
+    /// </summary>
     private TaskCompletionSource? ChangePauseReasons(PauseReasons reason, bool isPaused)
     {
         _pauseReasons = isPaused ? _pauseReasons | reason : _pauseReasons & ~reason;
@@ -426,7 +461,10 @@ internal sealed class ClientSocket : ScheduledConnection
         Ended?.Invoke();
     }
 
-    /// <summary>Discards what the client still sends, and then closes. An immediate reset could lose earlier replies.</summary>
+    /// <summary>
+    /// Rejects the client, but discards its input for a grace period before resetting the connection. An immediate reset could make the
+    /// client lose replies that were already sent.
+    /// </summary>
     private async Task DiscardAndClose(string fault)
     {
         _isClosing = true;
@@ -441,7 +479,10 @@ internal sealed class ClientSocket : ScheduledConnection
         Output.Evict();
     }
 
-    /// <summary>Chooses the size of the next buffer: larger after a full one, to save receives, and smaller for a quiet client.</summary>
+    /// <summary>
+    /// Adapts the size of the next receive buffer. It grows if the last buffer was filled, to reduce the number of receive calls, and
+    /// shrinks if that buffer was mostly empty.
+    /// </summary>
     private void AdaptReceiveBytes(int filled, int room)
     {
         if (filled == room)

@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The connections that the kernel knows, by id, without hashing. Kernel thread only.</summary>
+/// <summary>Maps the kernel's connection ids to client sockets, using an array instead of a hash table. Kernel thread only.</summary>
 /// <remarks>
-/// An id consists of a serial number, which is never reused, and an index in the table, which is. So the id of a closed connection finds
-/// nothing.
+/// An id combines an array index with a unique serial number. Indexes are reused, but the serial number ensures that a closed connection's
+/// id never matches a newer connection.
 /// </remarks>
 internal sealed class ClientTable
 {
@@ -29,7 +29,7 @@ internal sealed class ClientTable
         return client.Id;
     }
 
-    /// <summary>Returns the connection with an id; null if it is closed.</summary>
+    /// <summary>Returns the connection with the given id; null if it is closed.</summary>
     public ClientSocket? Find(ConnectionId id)
     {
         var position = (int)(id.Value & PositionMask);

@@ -1,12 +1,18 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The connections that got replies in the current batch. Kernel thread only.</summary>
+/// <summary>
+/// Collects the connections that were given replies during the current batch, so that their output can be flushed together. Kernel thread
+/// only.
+/// </summary>
 internal sealed class ClientsToFlush
 {
     private readonly List<ClientSocket> _clients = [];
     private int _flushed;
 
-    /// <summary>All connections since the last <see cref="Clear"/>. A connection that was flushed early can occur again.</summary>
+    /// <summary>
+    /// All connections added since the last <see cref="Clear"/>. A connection appears more than once if it got further replies after being
+    /// flushed.
+    /// </summary>
     public ReadOnlySpan<ClientSocket> All => CollectionsMarshal.AsSpan(_clients);
 
     /// <summary>Adds a connection, unless it already waits for a flush.</summary>

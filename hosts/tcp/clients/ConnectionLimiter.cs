@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>What a server lacks to accept another client.</summary>
+/// <summary>The resource whose exhaustion prevents the server from accepting another client.</summary>
 internal enum ConnectionShortage
 {
     None,
@@ -8,7 +8,7 @@ internal enum ConnectionShortage
     Descriptors,
 }
 
-/// <summary>Counts connections, in all and per address, and refuses those above a limit (maxCnxns, maxClientCnxns).</summary>
+/// <summary>Enforces the limits on total connections (maxCnxns) and on connections per client address (maxClientCnxns).</summary>
 internal sealed class ConnectionLimiter(int perAddressMax, int max)
 {
     private const int ShortageMs = 10_000;
@@ -23,7 +23,7 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
 
     public int Max => (int)Math.Min(max, Affordable);
 
-    /// <summary>The number of connections for which there is memory.</summary>
+    /// <summary>The maximum number of connections that the client memory budget currently allows.</summary>
     public long Affordable { get => Volatile.Read(ref _affordable); set => Volatile.Write(ref _affordable, value); }
 
     /// <summary>Whether the connection limit is reached, or file descriptors ran out recently.</summary>
@@ -40,7 +40,10 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
     /// <summary>Records that a connection was refused, or would be, for lack of descriptors.</summary>
     public void RecordShortage() => Volatile.Write(ref _shortUntil, Environment.TickCount64 + ShortageMs);
 
-    /// <summary>Counts a new connection. If a limit is reached, does not count it, and returns why.</summary>
+    /// <summary>
+    /// Counts a new connection from the given address, and returns null. If a limit has been reached, returns the reason for rejecting the
+    /// connection instead.
+    /// </summary>
     public string? Enter(IPAddress address)
     {
         lock (_gate)
@@ -58,7 +61,10 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
         }
     }
 
-    /// <summary>Removes a connection from the total immediately, and from the count of its address after a delay.</summary>
+    /// <summary>
+    /// Removes a closed connection from the total immediately. It keeps counting against its address's limit for <paramref name="delay"/>,
+    /// which penalizes failed TLS handshakes.
+    /// </summary>
     public async Task Leave(IPAddress address, TimeSpan delay = default)
     {
         lock (_gate)

@@ -9,19 +9,28 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="capacity">The number of sockets that may have a large buffer; at least 1.</param>
 internal sealed class LargeReceiveBuffers(int capacity)
 {
-    /// <summary>The bytes in a <see cref="Period"/> that make a client busy: about what a small buffer passes in a round trip.</summary>
+    /// <summary>
+    /// A client counts as busy if it sends this many bytes within one <see cref="Period"/>. That is about as much as a small receive buffer
+    /// lets through per round trip.
+    /// </summary>
     public const int BusyBytes = SystemBuffers.SmallReceiveBytes / 2;
 
-    /// <summary>The time over which bytes are counted, and for which a busy client is sure to keep its buffer.</summary>
+    /// <summary>
+    /// The window over which a client's received bytes are counted. It is also the minimum time that a busy client keeps its large buffer.
+    /// </summary>
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
     private readonly object _gate = new();
-    private readonly LinkedList<Claim> _holders = [];   // in the order of KeptUntil, without the permanent holders
+    // The sockets whose large buffer can be reclaimed, ordered by KeptUntil. Sockets that keep their buffer permanently are not included.
+    private readonly LinkedList<Claim> _holders = [];
     private int _permanent;
 
     private bool IsFull => _holders.Count + _permanent == capacity;
 
-    /// <summary>Counts bytes of a large request or a burst, and grows the socket's buffer if one is free or can be taken.</summary>
+    /// <summary>
+    /// Records bytes that a client sent as part of a large request or a burst. Gives its socket a large receive buffer if one is free, or
+    /// can be reclaimed from an idle client.
+    /// </summary>
     public void Request(Claim claim, int receivedBytes, Instant now)
     {
         lock (_gate)
@@ -65,7 +74,9 @@ internal sealed class LargeReceiveBuffers(int capacity)
         if (oldest.Buffers.TryShrinkReceiveBuffer())
             Remove(oldest);
         else
-            Renew(oldest, now);   // its client is throttled, not idle; the next request tries the next holder
+            // The buffer is still in use: its client is throttled, not idle. Move it to the back of the list, so that the next request
+            // tries another socket.
+            Renew(oldest, now);
     }
 
     private void Renew(Claim holder, Instant now)
@@ -84,7 +95,10 @@ internal sealed class LargeReceiveBuffers(int capacity)
             _holders.Remove(claim.Place);
     }
 
-    /// <summary>The state of one socket. Only <see cref="LargeReceiveBuffers"/> uses its members, under its lock.</summary>
+    /// <summary>
+    /// One socket's recent traffic, and whether it holds a large receive buffer. Only <see cref="LargeReceiveBuffers"/> accesses this
+    /// state, under its lock.
+    /// </summary>
     internal sealed class Claim(SystemBuffers buffers)
     {
         private Instant _periodEnd = Instant.Origin;

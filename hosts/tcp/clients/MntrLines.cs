@@ -1,9 +1,14 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The lines of mntr that only the host knows. The kernel puts them at the end of its answer.</summary>
+/// <summary>
+/// The file descriptor metrics for the mntr command. The kernel cannot query the OS, so the host supplies these lines, and the kernel
+/// appends them to its response.
+/// </summary>
 internal static class MntrLines
 {
-    /// <summary>The lines; empty if the OS does not report the values. It blocks: keep it off the threads that serve sockets.</summary>
+    /// <summary>
+    /// The metric lines; empty if the OS does not report the values. Reading this property blocks, so do not use it on a socket I/O thread.
+    /// </summary>
     public static string Text => FileDescriptors.InUse is { } used && FileDescriptors.Max is { } max
         ? $"zk_open_file_descriptor_count\t{used}\nzk_max_file_descriptor_count\t{max}\n"
         : "";

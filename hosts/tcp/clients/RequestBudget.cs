@@ -1,10 +1,10 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The limit for the memory of large requests that are not complete yet. Thread-safe.</summary>
-/// <param name="max">The whole budget of clients, which is the first value of <see cref="Max"/>.</param>
+/// <summary>Limits the total memory held by partially received large requests, by evicting connections. Thread-safe.</summary>
+/// <param name="max">The initial value of <see cref="Max"/>, in bytes.</param>
 internal sealed class RequestBudget(long max)
 {
-    /// <summary>The buffer of a connection that sends many requests at a time.</summary>
+    /// <summary>The size of a read-ahead buffer: the larger receive buffer of a connection that pipelines many requests.</summary>
     public const int ReadAheadBytes = 32 << 10;
 
     private readonly long _readAheadMax = max / 32;
@@ -17,13 +17,15 @@ internal sealed class RequestBudget(long max)
     public long TakenBytes => Interlocked.Read(ref _taken);
 
     /// <summary>
-    /// The total size of all read-ahead buffers, in bytes. Their connections are not waiting for data, so they are not evicted.
+    /// The total size of all read-ahead buffers, in bytes. They are counted separately from partial requests, and holding one never gets a
+    /// connection evicted.
     /// </summary>
     public long AllReadAheadBytes => Interlocked.Read(ref _readAhead);
 
     /// <summary>
-    /// Sets the memory that a connection uses while it waits for more bytes. Above the limit, evicts the connections that have waited
-    /// longest, and this connection last. A single request may exceed the limit.
+    /// Records that the connection that owns <paramref name="share"/> holds <paramref name="bytes"/> of memory while it waits for the rest
+    /// of a request. If the total exceeds the limit, evicts the connections that have waited longest, and this one last. A single request
+    /// may exceed the limit.
     /// </summary>
     public void Set(Share share, int bytes)
     {
@@ -37,21 +39,27 @@ internal sealed class RequestBudget(long max)
         MakeRoom(Math.Max(Max, bytes));
     }
 
-    /// <summary>Evicts the connections that have waited longest, until the others are within a limit.</summary>
+    /// <summary>
+    /// Evicts the connections that have waited longest for the rest of a request, until partial requests use at most
+    /// <paramref name="limit"/> bytes.
+    /// </summary>
     public void MakeRoom(long limit)
     {
         while (TakenBytes > limit && _waiting.TakeOldest() is { } oldest)
             Evict(oldest);
     }
 
-    /// <summary>Evicts the connections that have sent nothing for some time.</summary>
+    /// <summary>Evicts the connections that have stopped sending in the middle of a request for <paramref name="stallTimeout"/>.</summary>
     public void EvictStalled(TimeSpan stallTimeout)
     {
         while (_waiting.TakeOldest(stallTimeout) is { } oldest)
             Evict(oldest);
     }
 
-    /// <summary>Lets a connection keep <see cref="ReadAheadBytes"/> between its requests, unless too many do.</summary>
+    /// <summary>
+    /// Reserves a read-ahead buffer of <see cref="ReadAheadBytes"/> for a connection. Returns false if too many connections already have
+    /// one.
+    /// </summary>
     public bool TryBeginReadAhead()
     {
         if (Interlocked.Add(ref _readAhead, ReadAheadBytes) <= _readAheadMax)
@@ -62,17 +70,21 @@ internal sealed class RequestBudget(long max)
 
     public void EndReadAhead() => Interlocked.Add(ref _readAhead, -ReadAheadBytes);
 
-    /// <summary>Protects a connection from eviction until its next <see cref="Set"/>, because it waits for the server.</summary>
+    /// <summary>
+    /// Protects a connection from eviction until its next <see cref="Set"/>. Use it while the server, rather than the client, is what
+    /// delays the request.
+    /// </summary>
     public void Protect(Share share) => _waiting.Remove(share.Node);
 
     private void Evict(Share share)
     {
-        // Its buffer is released a moment later. Counting it until then would evict further connections.
+        // Subtract the evicted connection's bytes now, although its buffer is freed slightly later. Otherwise MakeRoom would evict more
+        // connections than necessary.
         Interlocked.Add(ref _taken, -share.Exchange(0));
         share.Evicted();
     }
 
-    /// <summary>The memory of one connection.</summary>
+    /// <summary>The memory that one connection has charged to the budget for its partially received request.</summary>
     internal sealed class Share : IEvictable
     {
         private int _bytes;
@@ -81,10 +93,10 @@ internal sealed class RequestBudget(long max)
 
         long IEvictable.WaitsSince { get; set; }
 
-        /// <summary>Closes the connection.</summary>
+        /// <summary>The callback that closes the connection when it is evicted.</summary>
         public required Action Evicted { get; init; }
 
-        /// <summary>The place among the waiting connections.</summary>
+        /// <summary>This connection's node in the eviction queue.</summary>
         public LinkedListNode<Share> Node { get; }
 
         /// <summary>Sets the number of bytes, and returns the previous number.</summary>

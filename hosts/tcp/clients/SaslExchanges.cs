@@ -2,10 +2,11 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Evaluates the sasl packets of clients, and passes the results to the kernel.</summary>
+/// <summary>Evaluates clients' SASL packets in the background, and passes the results to the kernel.</summary>
 /// <remarks>
-/// Kerberos reads files, so it runs neither on the kernel thread nor on the thread pool, which serves TLS. A client's later frames wait
-/// until its packet is evaluated, so evaluation appears synchronous. A limited number of packets is evaluated at the same time.
+/// Kerberos blocks on file reads, so it runs on a dedicated thread, where it cannot stall the kernel thread or the thread pool that serves
+/// TLS. A client's later frames wait until its SASL packet is evaluated, so request order is preserved. The number of concurrent
+/// evaluations is limited.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Only tasks wait for the semaphore, so it holds nothing to dispose of.")]
 internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mailbox<QueuedInput> mailbox, ILogger log)
@@ -17,11 +18,13 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
 
     private readonly SemaphoreSlim _turns = new(concurrencyMax);
 
-    /// <summary>The users and the Kerberos key. An exchange uses those with which it began.</summary>
+    /// <summary>
+    /// The SASL users and the Kerberos service key. An exchange that is in progress during a reload keeps using the previous values.
+    /// </summary>
     public Reloadable<SaslAccounts> Accounts { get; } = SaslAccounts.Read(options);
 
     /// <summary>Begins to evaluate a sasl packet. Its result follows as <see cref="InputKind.ClientSasl"/>. Kernel thread only.</summary>
-    /// <returns>False if the frame is something else, or cannot be read; then the kernel handles it.</returns>
+    /// <returns>False if the frame is not a well-formed SASL request, in which case the kernel handles it like any other frame.</returns>
     public bool TryBegin(ClientSocket client, ReadOnlySpan<byte> frame)
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op != OpCode.Sasl)
@@ -57,13 +60,16 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
         }
         catch (Exception e)
         {
-            // The framework throws exceptions of several types for faults of the Kerberos library and its configuration.
+            // Catch everything, because .NET reports Kerberos library and configuration errors with several exception types.
             HostLog.SaslBroke(log, client.Remote, e.Message);
             return SaslAnswer.Failed("the server could not process its token");
         }
     }
 
-    /// <summary>Chooses the mechanism. The protocol does not name it, but only DIGEST-MD5 begins with an empty token.</summary>
+    /// <summary>
+    /// Starts a GSSAPI or DIGEST-MD5 exchange, depending on the client's first token. ZooKeeper's protocol does not name the SASL
+    /// mechanism, but only DIGEST-MD5 begins with an empty token.
+    /// </summary>
     private ISaslExchange Begin(byte[] token)
     {
         var accounts = Accounts.Current;

@@ -12,23 +12,28 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Keeps the measurements below a tenth of the time, however many sockets are watched.</summary>
+    /// <summary>
+    /// Added to the measurement interval for each watched socket, so that periodic measuring takes less than 10% of the kernel thread's
+    /// time however many sockets there are.
+    /// </summary>
     private static readonly TimeSpan IntervalPerSocket = TimeSpan.FromMicroseconds(20);
 
     private readonly List<ClientSocket> _watched = [];
     private long _unmeasuredBytes;
     private Instant _measuredAt = Instant.Origin;
 
-    /// <summary>The memory of replies and events that the clients have not acknowledged, in bytes.</summary>
+    /// <summary>The bytes in OS send buffers: replies and watch events that the clients' TCP stacks have not yet acknowledged.</summary>
     public long SendBytes { get; private set; }
 
-    /// <summary>The memory of requests that the server has not read, in bytes.</summary>
+    /// <summary>The bytes in OS receive buffers: requests that the server has not yet read.</summary>
     public long ReceiveBytes { get; private set; }
 
     /// <summary>When <see cref="Update"/> must be called at the latest.</summary>
     public Instant NextDeadline => _watched.Count == 0 ? Instant.Never : _measuredAt + Interval + _watched.Count * IntervalPerSocket;
 
-    /// <summary>Counts bytes that were received from a client, or are sent to it.</summary>
+    /// <summary>
+    /// Records traffic to or from the given client, and starts watching its socket buffers once they could hold a significant amount.
+    /// </summary>
     public void Count(ClientSocket client, int bytes)
     {
         if (client.SystemBuffers is not { } buffers)
@@ -49,8 +54,8 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
         _watched.Add(client);
     }
 
-    /// <summary>Measures the sockets if that is due.</summary>
-    /// <returns>Whether it was due.</returns>
+    /// <summary>Measures the watched sockets' buffers, if enough time or traffic has passed since the last measurement.</summary>
+    /// <returns>Whether the buffers were measured.</returns>
     public bool Update(Instant now)
     {
         if (_unmeasuredBytes < unmeasuredBytesMax && now < NextDeadline)
@@ -79,7 +84,8 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
 
     /// <summary>Evicts the clients that have not read any of their buffered replies since the given time.</summary>
     /// <remarks>
-    /// A socket that the server keeps refilling shows no progress, so its client is left to the <see cref="OutputBudget"/>.
+    /// Clients that still have replies queued in this process are skipped. The server keeps refilling their sockets, which hides their
+    /// progress, so <see cref="OutputBudget"/> decides whether they have stalled.
     /// </remarks>
     public void EvictStalled(Instant since)
     {
@@ -91,8 +97,14 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
         }
     }
 
-    /// <summary>Evicts the clients whose sockets hold the most replies, until the replies are within their part of a limit.</summary>
-    /// <remarks>No client is evicted for its unread requests: the server has paused it, and the size of its buffer bounds them.</remarks>
+    /// <summary>
+    /// Evicts the clients with the fullest OS send buffers, until all socket buffers fit within <paramref name="limit"/>, or the send
+    /// buffers use at most half of it.
+    /// </summary>
+    /// <remarks>
+    /// No client is evicted for a full receive buffer. Requests pile up there because the server has paused reading, and the buffer's size
+    /// already bounds them.
+    /// </remarks>
     public void MakeRoom(long limit)
     {
         var sendBytesMax = Math.Max(limit - ReceiveBytes, limit / 2);

@@ -2,17 +2,19 @@ using System.Threading.Channels;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A line of the audit log.</summary>
-/// <param name="Zxid">The zxid of the last write up to this line.</param>
-/// <param name="Index">The number of lines of that write up to this one. A multi has several.</param>
-/// <param name="Number">The number of lines up to this one.</param>
+/// <summary>The position of a line in the audit log.</summary>
+/// <param name="Zxid">The zxid of the last write logged at or before this line.</param>
+/// <param name="Index">How many lines that write has produced so far. A multi produces several.</param>
+/// <param name="Number">The line's sequence number in the whole audit log.</param>
 internal readonly record struct AuditPosition(long Zxid, long Index, long Number);
 
-/// <summary>Remembers across restarts how far the audit log has got. A restart applies the journal again, and continues there.</summary>
+/// <summary>
+/// Persists how far the audit log has been written. When a restart replays the journal, writes before this position are not logged again.
+/// </summary>
 /// <remarks>
-/// A line is recorded before the log queue writes it, so that no line is repeated. Writing the cursor blocks on a stalled disk, so the
-/// kernel thread never does it. The file is not memory-mapped: a thread stuck in a page fault would block the garbage collector, and so all
-/// threads.
+/// An asynchronous log saves the position before it writes the lines, so that a crash does not duplicate them. Saving blocks on a stalled
+/// disk, so the kernel thread never does it. The file is not memory-mapped: a thread stuck in a page fault would block the garbage
+/// collector, and so all threads.
 /// </remarks>
 internal sealed class AuditCursor : IDisposable
 {
@@ -26,10 +28,11 @@ internal sealed class AuditCursor : IDisposable
     private Task? _storing;
     private AuditPosition _opened;
     private (long Zxid, long Index) _applied;
-    private long _triedAt;   // when the log began its first write since the last successful one; 0 if there is none
+    private long _triedAt;   // The time of the first write attempt since the last successful log write; 0 if there has been none.
 
     /// <summary>
-    /// The pacer of an asynchronous log, if any. Such a log calls <see cref="Writing"/> and <see cref="Written"/> itself.
+    /// The backpressure control of the log's queue, if the log writes asynchronously; otherwise null. An asynchronous log must call
+    /// <see cref="Writing"/> and <see cref="Written"/> itself.
     /// </summary>
     public LogPacer? Queue { get; set; }
 
@@ -49,14 +52,20 @@ internal sealed class AuditCursor : IDisposable
         }
     }
 
-    /// <summary>Records that the log tries to write, or that a write has succeeded.</summary>
+    /// <summary>
+    /// Records the start (false) or the success (true) of a log write, so that <c>IsStalled</c> can detect a log that is blocked or
+    /// failing.
+    /// </summary>
     public void Tries(bool hasSucceeded) =>
         Volatile.Write(ref _triedAt, hasSucceeded ? 0 : _triedAt > 0 ? _triedAt : Environment.TickCount64);
 
-    /// <summary>A message saying how many lines earlier processes may have failed to write; null if none, or once it is logged.</summary>
+    /// <summary>
+    /// A message saying how many audit lines may have been lost when the server last exited; null if none were, or once the message has
+    /// been logged.
+    /// </summary>
     public string? Notice { get; private set; }
 
-    /// <summary>Opens the file in a locked data folder.</summary>
+    /// <summary>Opens or creates the cursor file in the given data directory, which must be locked, and loads the saved position.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
     public void Open(string folder)
     {
@@ -107,7 +116,10 @@ internal sealed class AuditCursor : IDisposable
     /// <summary>Records that the log has written the lines up to the given position.</summary>
     public void Written(AuditPosition line) => Store(WrittenAt, line.Number);
 
-    /// <summary>Closes the file, unless a queue may still write lines. Then the end of the process closes it.</summary>
+    /// <summary>
+    /// Closes the cursor file, unless the log is asynchronous. Such a log may still write queued lines and update the cursor, so the file
+    /// then stays open until the process exits.
+    /// </summary>
     public void Dispose()
     {
         _made.Writer.TryComplete();
@@ -135,7 +147,8 @@ internal sealed class AuditCursor : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The log continues on a full or broken disk. After a restart it repeats lines, which is better than to lose them.
+            // Ignore the error, so that audit logging continues on a full or broken disk. The stale cursor makes a restart repeat some
+            // lines, which is better than losing them.
         }
     }
 }

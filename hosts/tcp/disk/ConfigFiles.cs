@@ -22,17 +22,19 @@ internal static class ConfigFiles
         }
     }
 
-    /// <summary>Reads a file that belongs to the configuration. A pipe would block the reader, and a device may never end.</summary>
+    /// <summary>
+    /// Reads a configuration, key or secret file. Rejects pipes and devices, because reading one could block or never reach the end.
+    /// </summary>
     /// <exception cref="IOException">It is not a regular file, is too large, or cannot be read.</exception>
     public static byte[] ReadBytes(string path)
     {
         var status = FileStatus.Of(path);
         if (status is { IsRegular: false, IsFolder: false })
             throw new IOException("It is a pipe or a device.");
-        // FileInfo has the length of a link, and not that of its target.
+        // Prefer the length from FileStatus. For a symlink, FileInfo reports the size of the link rather than its target.
         if (File.Exists(path) && (status?.Length ?? new FileInfo(path).Length) > BytesMax)
             throw new IOException("It is larger than 64 MiB.");
-        // A file in /proc seems to be empty, but may never end.
+        // Treat files on a virtual file system such as /proc as empty. They report a length of 0, but reading one may never finish.
         if (status is { IsRegular: true, Length: 0 } && FolderAccess.FreeBytes(path) is null)
             return [];
         return SafePaths.ReadAll(path);
@@ -45,6 +47,9 @@ internal static class ConfigFiles
         return reader.ReadToEnd();
     }
 
-    /// <summary>Whether a text was decoded from bytes that are not UTF-8. Different credentials then have the same text.</summary>
+    /// <summary>
+    /// Whether <paramref name="text"/> contains U+FFFD, which decoding substitutes for invalid UTF-8. Such text is unsafe as a credential,
+    /// because different byte sequences decode to the same string.
+    /// </summary>
     public static bool HasLostBytes(string text) => text.Contains('\ufffd', StringComparison.Ordinal);
 }

@@ -1,12 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// The data folder of a server, and its log folder if that is a different one. They are created if necessary, checked, and locked while the
+/// A server's data directory, and its journal directory if that is separate. Both are created if necessary, validated, and locked while the
 /// server runs.
 /// </summary>
 /// <remarks>
-/// These are OS locks, so they are always released when the process exits. One is on an empty file, so that other machines see it on NFS,
-/// and on Linux another is on the directory. The process id is in a second file, because some systems do not let others read a locked file.
+/// The locks are OS locks, so they are always released when the process exits. The empty file quorate.lock is locked because other machines
+/// can see a file lock over NFS. On Linux, the directory itself is locked too. The process id is in a separate file, quorate.pid, because
+/// some systems do not let other processes read a locked file.
 /// </remarks>
 internal sealed class DataFolder : IDisposable
 {
@@ -33,8 +34,8 @@ internal sealed class DataFolder : IDisposable
     /// <param name="dataDir">The folder of the superblock and the snapshots; created if it does not exist.</param>
     /// <param name="dataLogDir">The folder of the journal; created if it does not exist.</param>
     /// <param name="config">The zoo.cfg of the server, if there is one. The import command in the error message refers to it.</param>
-    /// <param name="isMember">Whether the server is a member of an ensemble. Data are imported at one member only.</param>
-    /// <param name="isImport">Whether a command fills the folders, beside ZooKeeper's files if there are any.</param>
+    /// <param name="isMember">Whether the server is a cluster member. If so, the error message says to import on only one member.</param>
+    /// <param name="isImport">Whether an import or restore is opening the directories, which may then contain ZooKeeper's files.</param>
     /// <exception cref="StartRefusedException">The folders cannot be used. The message says why and what to do.</exception>
     public DataFolder(string dataDir, string dataLogDir, string? config = null, bool isMember = false, bool isImport = false)
     {
@@ -72,7 +73,10 @@ internal sealed class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Opens and locks a folder that a command fills. It must not contain the data of a server, except those to import.</summary>
+    /// <summary>
+    /// Opens and locks the target directory of an import or restore. It must not contain any server's data, except for the ZooKeeper data
+    /// that is being imported.
+    /// </summary>
     /// <param name="dataDir">The folder; created if it does not exist.</param>
     /// <param name="verb">The command, for messages: import or restore.</param>
     /// <param name="source">The full path of ZooKeeper's dataDir, for an import.</param>
@@ -95,14 +99,18 @@ internal sealed class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Returns the name of the process that has locked a folder; null if it is not locked. Changes nothing.</summary>
+    /// <summary>
+    /// Returns a description such as "process 123" of the process that has locked the given data directory; null if it is not locked. Does
+    /// not modify the directory.
+    /// </summary>
     /// <exception cref="StartRefusedException">This user may not read the lock, or the folder is a copy of one in use.</exception>
     public static string? HolderOf(string folder, bool acceptsCopy = false)
     {
         var file = System.IO.Path.Combine(folder, LockName);
         try
         {
-            // Use a shared lock, so that two processes that only check do not conflict.
+            // Test the lock in shared mode, so that two commands that check at the same time do not mistake each other for a running
+            // server.
             if (OperatingSystem.IsLinux() && Directory.Exists(folder))
                 new FolderLock(folder, isShared: true).Dispose();
             // Opening a pipe would block, so only a regular file is opened.
@@ -132,7 +140,9 @@ internal sealed class DataFolder : IDisposable
 
     public string LogPath { get; }
 
-    /// <summary>Returns an error if a locked directory is no longer at the path where the server creates files; otherwise null.</summary>
+    /// <summary>
+    /// Returns an error message if the data or journal directory has been unmounted, moved or deleted since it was locked; otherwise null.
+    /// </summary>
     public string? FindLost()
     {
         var lost = _locks.ToArray().OfType<FolderLock>().FirstOrDefault(static it => it.IsLost);
@@ -144,7 +154,10 @@ internal sealed class DataFolder : IDisposable
     /// <summary>Notes about the folders, such as permissions that were too wide.</summary>
     public IReadOnlyList<ConfigNote> Notes => _notes;
 
-    /// <summary>Tests the device of each folder: writes the process id again, and flushes it. It may block for ever.</summary>
+    /// <summary>
+    /// Tests that the data and journal disks are writable, by rewriting and flushing the pid file on each. May block indefinitely on a hung
+    /// disk.
+    /// </summary>
     public bool TryWrite()
     {
         try
@@ -172,7 +185,7 @@ internal sealed class DataFolder : IDisposable
 
     private static bool IsSameFolder(string path, string other)
     {
-        // A slash at the end, a link or a mount can give the folder a second name.
+        // Different paths can name the same directory, through a trailing slash, a symlink or a mount.
         if (System.IO.Path.GetRelativePath(path, other) == ".")
             return true;
         return FileStatus.Of(other) is { } status && status.Identity == FileStatus.Of(path)?.Identity;
@@ -209,7 +222,10 @@ internal sealed class DataFolder : IDisposable
         return $"{MountOrChoose}.";
     }
 
-    /// <summary>Refuses to begin with an empty tree if a restore, a copy or a mount has put the data a level too deep or high.</summary>
+    /// <summary>
+    /// Fails startup if dataDir has no superblock but its parent or a subdirectory has one. A restore, copy or mount has probably put the
+    /// data at the wrong level, and the server would otherwise start with an empty tree.
+    /// </summary>
     private void RefuseMisplacedData()
     {
         var near = Directory.EnumerateDirectories(Path).Except([LogPath, .. DiskFiles.SetAsideFolders(Path, Path)])
@@ -217,7 +233,8 @@ internal sealed class DataFolder : IDisposable
         if (!File.Exists($"{Path}/superblock") && near.FirstOrDefault(HasData) is { } other)
             throw MisplacedData(Path, other);
 
-        // In a shared directory such as /tmp, another user could otherwise block startup.
+        // Ignore a superblock that another user owns. Otherwise anyone could block startup by creating one in a shared parent directory
+        // such as /tmp.
         bool HasData(string folder) => File.Exists($"{folder}/superblock")
             && FileStatus.Of($"{folder}/superblock", followsLink: false)?.IsForeign(Path) != true;
     }
@@ -226,7 +243,10 @@ internal sealed class DataFolder : IDisposable
         $"dataDir={dataDir} has no superblock, but {other} has one. If that data belongs to this server, move the files into dataDir. "
         + "To start without it, move the files further away, or choose another dataDir.");
 
-    /// <summary>Refuses a folder with ZooKeeper's data, which must not be served as an empty tree, unless it has a superblock.</summary>
+    /// <summary>
+    /// Fails startup if the given directory holds ZooKeeper data that has not been imported, meaning that dataDir has no superblock yet.
+    /// The server would otherwise ignore that data and serve an empty tree.
+    /// </summary>
     private void RefuseZooKeeper(string folder, string? config, bool isMember)
     {
         var other = System.IO.Path.Combine(folder, ZooKeeperName);
@@ -238,10 +258,10 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>
-    /// Refuses to start with an empty tree if ZooKeeper's data is one level above or below dataDir, or if a sibling directory in the
-    /// container's volume holds data. Changes nothing.
+    /// Fails startup if the server would start empty although its data seems to be nearby: ZooKeeper data one level above or below dataDir,
+    /// or data in a sibling directory on the container's volume. Does not modify any files.
     /// </summary>
-    /// <remarks>That happens when a container keeps its volume, and gets another image or another zoo.cfg.</remarks>
+    /// <remarks>Data gets misplaced like this when a container keeps its volume but switches to a different image or zoo.cfg.</remarks>
     /// <param name="dataDir">The folder of the superblock and the snapshots.</param>
     /// <param name="dataLogDir">The folder of the journal.</param>
     /// <param name="isMember">Whether the server is a member of an ensemble.</param>
@@ -252,7 +272,8 @@ internal sealed class DataFolder : IDisposable
         var data = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(dataDir));
         string[] own = [data, dataLogDir];
         var hasOwnData = own.SelectMany(Entries).Any(static path => DiskFiles.FileOf(System.IO.Path.GetFileName(path)) is not null);
-        // ZooKeeper data in the configured directories is left to the constructor, which knows the right import command.
+        // If the configured directories themselves hold ZooKeeper data, let the DataFolder constructor report it, because it can suggest
+        // the right import command.
         if (hasOwnData || own.Any(ZooKeeperFiles.HoldData))
             return;
         string?[] above = [System.IO.Path.GetDirectoryName(data), System.IO.Path.GetDirectoryName(Mount.Resolve(data))];
@@ -260,19 +281,22 @@ internal sealed class DataFolder : IDisposable
         var near = above.OfType<string>().Concat(Entries(data)).Concat(beside);
         if (near.FirstOrDefault(ZooKeeperFiles.HoldData) is { } other)
             throw NeedsImport(other, isMember, $"{Quoted(other)} --to {Quoted(data)} (add --dataLogDir DIR if its logs are elsewhere)");
-        // A folder such as quorate.old was moved aside on purpose.
+        // Skip siblings whose name starts with dataDir's name, such as quorate.old. The operator has moved that data aside on purpose.
         var former = beside.FirstOrDefault(it => !it.StartsWith(data, StringComparison.Ordinal) && File.Exists($"{it}/superblock"));
         if (former is not null)
             throw MisplacedData(data, former);
     }
 
-    /// <summary>Returns the folders in the volume of the image that may have been the dataDir of this container.</summary>
+    /// <summary>
+    /// Returns the sibling directories on the container's volume that may have been this server's dataDir under an earlier configuration.
+    /// </summary>
     private static string[] FoldersBeside(string dataDir, string? imageDataDir)
     {
         var volume = System.IO.Path.GetDirectoryName(dataDir);
         if (imageDataDir is null || volume is null || volume != System.IO.Path.GetDirectoryName(imageDataDir))
             return [];
-        // Servers with a custom dataDir may share a volume, so they check only the default directory.
+        // With a custom dataDir, check only the image's default directory. Other siblings may belong to other servers that share the
+        // volume.
         return dataDir == imageDataDir ? Entries(volume) : [imageDataDir];
     }
 
@@ -289,8 +313,8 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>
-    /// Returns the arguments that name both folders for quorate import: the configuration file, or the paths if other options have changed
-    /// them.
+    /// Returns the arguments for the suggested quorate import command: the zoo.cfg if it specifies the data and journal directories in use,
+    /// and otherwise the paths of those directories.
     /// </summary>
     private string ImportArguments(string? config)
     {
@@ -307,7 +331,10 @@ internal sealed class DataFolder : IDisposable
         return System.IO.Path.GetFullPath(dataDir) == Path && System.IO.Path.GetFullPath(dataLogDir ?? dataDir) == LogPath;
     }
 
-    /// <summary>Quotes a path for the shell. Another user may have chosen it, and root may paste the command.</summary>
+    /// <summary>
+    /// Quotes a path for use in a suggested shell command. This prevents command injection: another user may have chosen the path, and root
+    /// may paste the command.
+    /// </summary>
     internal static string Quoted(string path)
     {
         if (OperatingSystem.IsWindows())
@@ -369,7 +396,10 @@ internal sealed class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Throws if one of the server's own files in a folder is a link, a pipe or a device, or has a forged number.</summary>
+    /// <summary>
+    /// Throws if one of the server's files in the given directory is a link, a pipe or a device, or has an out-of-range file number in its
+    /// name.
+    /// </summary>
     internal static void RefuseLinks(string folder)
     {
         foreach (var path in Directory.EnumerateFileSystemEntries(folder))
@@ -389,7 +419,10 @@ internal sealed class DataFolder : IDisposable
     /// <summary>Whether a file name is one that the server itself creates.</summary>
     internal static bool IsOwn(string file) => Array.Exists(OwnNames, name => file.StartsWith(name, StringComparison.Ordinal));
 
-    /// <summary>Throws if the output of a command would replace a file of a server, running or not, or could be taken for one.</summary>
+    /// <summary>
+    /// Throws if writing a command's output to the path <paramref name="output"/> would overwrite one of a server's files, or create a file
+    /// that the server could mistake for its own. This applies whether or not the server is running.
+    /// </summary>
     /// <exception cref="StartRefusedException">The path is such a file, lies in such a folder, or is "-".</exception>
     public static void RefuseAsOutput(string output)
     {
@@ -412,8 +445,8 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>
-    /// Whether this directory is a copy of one in use: the process in its pid file has open either another directory with the same journal
-    /// id, or a deleted lock file.
+    /// Whether <paramref name="folder"/> is a copy of a data directory that a server is still using. This is detected from the open files
+    /// of the process in the copied pid file: a different directory with the same journal id, or a deleted lock file.
     /// </summary>
     private static bool RunsOnOriginal(string folder)
     {
@@ -435,7 +468,8 @@ internal sealed class DataFolder : IDisposable
             return isOtherFolder && JournalLocation.IsSame(folder, descriptor.FullName);
         }
 
-        // Linux shows a deleted lock as "FOLDER/quorate.lock (deleted)". That folder is gone, or the copy has taken its place.
+        // Linux shows a deleted lock file as "DIR/quorate.lock (deleted)". Treat DIR as the original if it no longer exists, or if the
+        // directory being checked has replaced it at that path.
         if (descriptor.LinkTarget?.Split($"/{LockName}") is not [var former, " (deleted)"])
             return false;
         return !Directory.Exists(former) || FileStatus.Of(former)?.Identity == FileStatus.Of(folder)?.Identity;
@@ -448,7 +482,8 @@ internal sealed class DataFolder : IDisposable
     {
         try
         {
-            // The content of another file must not be shown.
+            // Parse the pid as a number instead of printing the file's text, so that a link in place of the pid file cannot leak another
+            // file's contents.
             return $"process {uint.Parse(ConfigFiles.ReadBytes(System.IO.Path.Combine(folder, HolderName)), CultureInfo.InvariantCulture)}";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or OverflowException)

@@ -2,9 +2,9 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Closes the handles of deleted files in the background, and frees the space of a large file in steps.</summary>
 /// <remarks>
-/// Closing the last handle of a deleted file frees all its blocks in one go. That stalls flushes of other files, for more than 100 ms with
-/// a large snapshot. So such a file is first truncated in steps. Nobody else may see the truncation: a file that has another hard link or
-/// is open elsewhere, for example for a backup, is only closed. This can be checked only on Linux.
+/// Closing the last handle of a deleted file frees all its blocks at once. That stalls flushes of other files, for more than 100 ms with a
+/// large snapshot, so the file is first truncated in steps. If it has another hard link or is open elsewhere, for example for a backup,
+/// truncation would destroy data in use, so it is only closed. This can be checked only on Linux.
 /// </remarks>
 internal sealed partial class DeletedFiles
 {
@@ -18,14 +18,16 @@ internal sealed partial class DeletedFiles
     private volatile Task _closed = Task.CompletedTask;
     private int _waitingThreads;
 
-    /// <summary>Takes the handle of a file that was deleted, and closes it after those that came before.</summary>
+    /// <summary>
+    /// Takes ownership of a deleted file's handle, and queues it to be closed in the background. Files are closed in order.
+    /// </summary>
     public void Add(SafeFileHandle file)
     {
         lock (_gate)
             _closed = CloseAfter(_closed, file);
     }
 
-    /// <summary>Frees the remaining space without pacing, and waits until that is done.</summary>
+    /// <summary>Closes all queued files without truncating them gradually, and blocks until they are closed.</summary>
     public void CloseAll()
     {
         Interlocked.Increment(ref _waitingThreads);
@@ -33,12 +35,15 @@ internal sealed partial class DeletedFiles
         Interlocked.Decrement(ref _waitingThreads);
     }
 
-    /// <summary>Returns whether a file can be reached only through this handle.</summary>
+    /// <summary>
+    /// Returns whether the given file has no hard links and no other open handles, so that truncating it affects nobody else.
+    /// </summary>
     private static bool IsPrivate(SafeFileHandle file)
     {
         if (FileStatus.Of(file) is not { Links: 0 })
             return false;
-        // Linux grants this lease only for a file that is not open elsewhere. Its default signal would end the process.
+        // Test for other open handles by briefly taking a write lease (F_SETLEASE), which Linux grants only if there are none. First switch
+        // the lease-break signal to one that is ignored, because the default, SIGIO, would kill the process.
         return Control(file, SetSignal, IgnoredSignal) == 0
             && Control(file, SetLease, WriteLease) == 0 && Control(file, SetLease, NoLease) == 0;
     }
@@ -53,7 +58,8 @@ internal sealed partial class DeletedFiles
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
         {
-            // Closing frees the rest. If the disk has failed, the next flush of a file that matters reports it.
+            // Ignore the error: closing the handle frees the remaining space. If the disk has failed, the next flush of a live file will
+            // report it.
         }
         finally
         {
@@ -68,7 +74,8 @@ internal sealed partial class DeletedFiles
             if (Volatile.Read(ref _waitingThreads) > 0)
                 return;
             RandomAccess.SetLength(file, length);
-            FileSync.Flush(file, "a deleted file");   // or the file system would collect the steps, and free their blocks together
+            // Flush after each truncation. Otherwise the file system would batch the truncations, and free all the blocks at once.
+            FileSync.Flush(file, "a deleted file");
             await Task.Delay(Pause).ConfigureAwait(false);
         }
     }

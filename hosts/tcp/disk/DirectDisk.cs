@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Processes the outcome of a disk request, and adds further requests.</summary>
+/// <summary>Handles the result of a disk request, and adds any follow-up requests to <paramref name="next"/>.</summary>
 internal delegate void DiskCompletion(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects next);
 
 /// <summary>Executes disk requests synchronously on the caller's thread, for tools that work on a directory without a server.</summary>
@@ -8,7 +8,10 @@ internal sealed class DirectDisk(IDisk disk)
 {
     private readonly Arena _listing = new();
 
-    /// <summary>Executes the requests with which a job begins, and those that the completions add, until none are left.</summary>
+    /// <summary>
+    /// Executes the disk requests that <paramref name="begin"/> issues, and then the follow-up requests that <paramref name="completed"/>
+    /// issues, until none are left.
+    /// </summary>
     public void Run(Action<Effects> begin, DiskCompletion completed)
     {
         var effects = new Effects();

@@ -1,15 +1,15 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Distinguishes a full disk from a failed one.</summary>
+/// <summary>Classifies file system exceptions, for example to distinguish a full disk from a failed one.</summary>
 internal static class DiskErrors
 {
-    // On Unix .NET returns the system's error number, on Windows an HRESULT.
+    // Values of Exception.HResult, which holds the errno on Unix and an HRESULT on Windows.
     private const int NoSpace = 28;
     private const int QuotaExceededOnLinux = 122;
     private const int QuotaExceededOnMac = 69;
     private const int WindowsDiskFull = unchecked((int)0x80070070);
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
-    // If the space for a new file cannot be reserved, .NET returns no error number, only this HResult and a text.
+    // If preallocating a new file fails for lack of space, .NET reports this generic IOException HResult instead of an errno.
     private const int NothingToReserve = unchecked((int)0x80131620);
     private const int StaleOnLinux = 116;
     private const int TooManyOpenFilesInAll = 23;
@@ -17,14 +17,21 @@ internal static class DiskErrors
     private const int WindowsTooManyOpenFiles = unchecked((int)0x80070004);
 
     /// <summary>
-    /// Creates the error for a path that leads to the wrong place. Without an errno, it would be mistaken for a full disk.
+    /// Creates the exception for a path that does not lead to the expected file or directory. It carries the errno ESTALE, because
+    /// <c>IsFull</c> treats an IOException without an errno as a full disk.
     /// </summary>
     public static IOException WrongPlace(string message) => new(message, StaleOnLinux);
 
-    /// <summary>Whether a path leads to the wrong place. Other permissions would not help.</summary>
+    /// <summary>
+    /// Whether the error is ESTALE, as from <c>WrongPlace</c>: the path does not lead to the expected file, so changing permissions would
+    /// not help.
+    /// </summary>
     public static bool IsWrongPlace(Exception error) => error.HResult == StaleOnLinux;
 
-    /// <summary>Whether there was no space: on the device, in the user's quota, or below the limit for the size of a file.</summary>
+    /// <summary>
+    /// Whether the exception means that a write ran out of space: the device is full, or the user's quota or the file size limit was
+    /// exceeded.
+    /// </summary>
     public static bool IsFull(Exception problem) => IsTooLarge(problem) || problem.HResult switch
     {
         WindowsDiskFull or WindowsHandleDiskFull or NothingToReserve => true,
@@ -34,7 +41,10 @@ internal static class DiskErrors
         _ => false,
     };
 
-    /// <summary>Whether a change failed for a reason that spares other files: no space, no permission, or too many open files.</summary>
+    /// <summary>
+    /// Whether a file operation failed for a reason that leaves other files intact, unlike a device failure: lack of space, missing
+    /// permission, or too many open files.
+    /// </summary>
     public static bool AffectsOneFile(Exception problem) =>
         problem is UnauthorizedAccessException || IsFull(problem) || IsOutOfDescriptors(problem);
 
@@ -66,6 +76,8 @@ internal static class DiskErrors
         : IsOutOfDescriptors(problem) ? $"{problem.Message} Raise the limit (ulimit -n, LimitNOFILE)."
         : problem.Message;
 
-    /// <summary>Whether the system refused a file because of its size, which .NET reports as an invalid argument.</summary>
+    /// <summary>
+    /// Whether the exception means that a file size limit was exceeded (EFBIG), which .NET reports as an ArgumentOutOfRangeException.
+    /// </summary>
     private static bool IsTooLarge(Exception problem) => problem is ArgumentOutOfRangeException;
 }
