@@ -10,7 +10,7 @@ internal abstract class MemberChecker : Checker
     /// <summary>Called before a server reads an input.</summary>
     public virtual void Reads(MemberComputer member, in Input input) { }
 
-    /// <summary>Called after each input, and after the end of each batch.</summary>
+    /// <summary>Called whenever a server has processed an input or ended a batch.</summary>
     public virtual void Stepped(MemberComputer member) { }
 
     /// <summary>Called when a server has read an input, after <see cref="Stepped"/>.</summary>
@@ -25,13 +25,15 @@ internal abstract class MemberChecker : Checker
     /// <summary>Called when a member sends a frame to another member.</summary>
     public virtual void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame) { }
 
-    /// <summary>Called when a member sends frames to a client. The link is null if the connection has ended.</summary>
+    /// <summary>
+    /// Called when a member sends frames to a client. <paramref name="link"/> is null if the connection is already closed.
+    /// </summary>
     public virtual void Replies(MemberComputer member, ClientLink? link, ReadOnlySpan<byte> frames) { }
 
     /// <summary>Called before a member closes the connection of a client.</summary>
     public virtual void Closes(MemberComputer member, ClientLink link) { }
 
-    /// <summary>Called before the disk of a member gets a request.</summary>
+    /// <summary>Called before a member's disk request is passed to its simulated disk.</summary>
     public virtual void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes) { }
 
     /// <summary>Called when the disk of a member has completed a request.</summary>

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>Passes the inputs and effects of members to each <see cref="MemberChecker"/> of a run.</summary>
-/// <param name="checkers">The checkers in the order in which they are called. Only the first violation counts.</param>
+/// <param name="checkers">The checkers in calling order. The order matters because a run reports only its first violation.</param>
 internal sealed class MemberCheckers(MemberChecker[] checkers)
 {
     public void Receives(MemberComputer member, ServerId from, ReadOnlySpan<byte> frame)

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Drawing;
 
-/// <summary>A bounded list of recorded items in order. It keeps either the newest or the oldest, as many as a page can show.</summary>
+/// <summary>
+/// A bounded, time-ordered list of the items recorded for a diagram. When it is full, it keeps either the newest or the oldest items.
+/// </summary>
 /// <param name="most">The maximum number of items.</param>
 /// <param name="isNewest">Whether to keep the newest items. Otherwise the oldest are kept and later ones are ignored.</param>
 internal sealed class BoundedLog<T>(int most, bool isNewest)
@@ -15,7 +17,9 @@ internal sealed class BoundedLog<T>(int most, bool isNewest)
 
     public IEnumerable<T> Items => _items.Select(static kept => kept.Item);
 
-    /// <summary>Adds an item, if necessary in place of the oldest.</summary>
+    /// <summary>
+    /// Adds an item. If the list is full, drops either the oldest item or the new one, depending on which end the list keeps.
+    /// </summary>
     public void Add(TrueTime now, T item)
     {
         if (_items.Count < most)

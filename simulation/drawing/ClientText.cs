@@ -1,13 +1,16 @@
 namespace Quorate.Simulation.Drawing;
 
-/// <summary>Describes the messages of client connections. It must receive them in order, since a reply needs its request.</summary>
+/// <summary>
+/// Produces the diagram labels of client messages. Messages must be passed in order, because a reply can be decoded only if its request is
+/// known.
+/// </summary>
 internal sealed class ClientText
 {
     private const int FramesMax = 6;
 
     private readonly Dictionary<(ulong Connection, int Xid), Request> _asked = [];
 
-    /// <summary>Returns the layer and the description of a message.</summary>
+    /// <summary>Returns the diagram layer and the label of the given message.</summary>
     /// <param name="flight">The message.</param>
     /// <param name="isFromClient">Whether the client sent the message.</param>
     public (Layer Layer, string Text) Of(RecordedMessage flight, bool isFromClient)

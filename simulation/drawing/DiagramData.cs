@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Drawing;
 
 /// <summary>
-/// The data of a run for a diagram. It contains all roles, faults and log messages of the whole run. Of messages, disk requests and
-/// commits it keeps only as many as a page can show, either from a given time on or up to the end.
+/// Records a run for its space-time diagram. Role changes, faults and log messages are kept for the whole run. Network messages, disk
+/// requests and commits are capped at what the HTML page can show: either the first ones after a given time, or the last ones of the run.
 /// </summary>
 /// <remarks>
 /// It is a checker that receives the same notifications as the others, but never reports a violation. Links and disks notify it, too. It
@@ -12,10 +12,15 @@ namespace Quorate.Simulation.Drawing;
 /// <param name="isNewest">Whether to keep the newest messages if there are too many.</param>
 internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
 {
-    /// <summary>The maximum numbers of messages, disk requests and commits, for a page of a few megabytes.</summary>
+    /// <summary>
+    /// The maximum numbers of messages, disk requests and commits, chosen to keep the diagram's HTML page at a few megabytes.
+    /// </summary>
     private const int MessagesMax = 20_000, WorksMax = 10_000, CommitsMax = 10_000;
 
-    /// <summary>The maximum number of items that are kept for the whole run. Runs of the swarm stay far below it.</summary>
+    /// <summary>
+    /// The cap on each kind of item that is kept for the whole run: role changes, log messages and locks. Randomly generated scenarios stay
+    /// far below it.
+    /// </summary>
     private const int LastingMax = 10_000;
 
     private readonly BoundedLog<RecordedMessage> _messages = new(MessagesMax, isNewest);
@@ -33,7 +38,7 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
     /// <summary>The messages in the order in which they were sent.</summary>
     public IEnumerable<RecordedMessage> Messages => _messages.Items;
 
-    /// <summary>Writes and flushes.</summary>
+    /// <summary>The recorded disk writes and flushes.</summary>
     public IEnumerable<RecordedDiskRequest> DiskRequests => _diskRequests.Items;
 
     public IEnumerable<RecordedCommit> Commits => _commits.Items;
@@ -55,17 +60,17 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
 
     public TrueTime Now => World.Now;
 
-    /// <summary>The period in which nothing is missing.</summary>
+    /// <summary>The period for which the recording is complete: no message, disk request or commit in it was dropped.</summary>
     public (TrueTime From, TrueTime To) Window => (
         TrueTime.Later(TrueTime.Later(from, _messages.Since), TrueTime.Later(_diskRequests.Since, _commits.Since)),
         TrueTime.Earlier(TrueTime.Earlier(Now, _messages.Until), TrueTime.Earlier(_diskRequests.Until, _commits.Until)));
 
     public void Begin(World world) => World = world;
 
-    /// <summary>Creates the recorder for a direction of a link.</summary>
+    /// <summary>Creates the recorder for the messages that travel in one direction of a network link.</summary>
     public Route NewRoute(int sender, int receiver, ulong connection = 0) => new(this, sender, receiver, connection);
 
-    /// <summary>Receives each sent message, whether or not it is kept.</summary>
+    /// <summary>A callback for every sent message, including those that are not kept for the diagram.</summary>
     public Action<RecordedMessage>? MessageSent { get; init; }
 
     public void Add(RecordedMessage flight)
@@ -121,7 +126,9 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
             span.Ended = Now;
     }
 
-    /// <summary>Records a lasting fault that is not in the scenario.</summary>
+    /// <summary>
+    /// Records the start of a fault that the simulator injects outside the scenario's fault list. It lasts until <c>FaultEnded</c>.
+    /// </summary>
     public void FaultBegan(int number, FaultSpan span)
     {
         _faults.Add(span);
@@ -173,7 +180,7 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
     public override void Noted(ServerId member, LogSeverity level, string text) =>
         _notes.Add(Now, new(World.NodeOf(member), Now, level, text));
 
-    /// <summary>Records a note about a computer.</summary>
+    /// <summary>Adds an annotation to the given node's timeline in the diagram.</summary>
     public void AddNote(int node, string text) => _notes.Add(Now, new(node, Now, LogSeverity.Information, text));
 
     public override void Entered(Phase phase, TrueTime now)
@@ -185,7 +192,7 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
             _faultsOfOthers.ForEach(span => span.Ended = now);
     }
 
-    /// <summary>Records the state of the members outside the core in the calm phase as faults.</summary>
+    /// <summary>Adds a fault to the diagram for each member that stays down or partitioned during the calm phase.</summary>
     private void MarkOthers()
     {
         foreach (var member in World.Members)

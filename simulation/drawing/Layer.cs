@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Drawing;
 
-/// <summary>The kinds of messages that a page shows or hides together. The page identifies them by number.</summary>
+/// <summary>
+/// The groups of messages that can be shown or hidden together in a diagram. The page's script refers to them by numeric value.
+/// </summary>
 internal enum Layer
 {
     /// <summary>Vote requests, pre-votes and their replies.</summary>

@@ -7,7 +7,9 @@ internal sealed record LockTakeover(TrueTime Since, TrueTime At)
 {
     private static readonly TimeSpan SpanWithoutFault = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Returns the first takeover of a run, or null.</summary>
+    /// <summary>
+    /// Returns the first time in the given run that a client acquired a lock that its previous holder had not released, or null.
+    /// </summary>
     public static LockTakeover? FirstOf(DiagramData run)
     {
         var holders = new Dictionary<string, LockSpan>();

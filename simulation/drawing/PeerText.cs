@@ -2,7 +2,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Simulation.Drawing;
 
-/// <summary>Describes frames between members, and commands.</summary>
+/// <summary>Produces the diagram labels of peer frames and of the log commands in them.</summary>
 internal static class PeerText
 {
     private const int EntriesMax = 4;
@@ -149,7 +149,8 @@ internal static class PeerText
     }
 
     /// <summary>
-    /// Returns the low 40 bits of a report number, which count from the member's last start. The high bits identify that start.
+    /// Returns the short form of a touch report's number: its low 40 bits, which count reports since the member last started. The high bits
+    /// only identify the member's incarnation.
     /// </summary>
     public static ulong Ordinal(ulong number) => number & ((1UL << 40) - 1);
 }

@@ -26,11 +26,14 @@ internal sealed record RecordedDiskRequest(int Node, TrueTime Begun, EffectKind 
     /// <summary>When the request completed, or when its server stopped if that came first.</summary>
     public TrueTime Ended { get; set; } = TrueTime.Never;
 
-    /// <summary>The result, or null if the request has not ended or its server ended first.</summary>
+    /// <summary>The result, or null if the request is still pending or the server stopped before it completed.</summary>
     public DiskOutcome? Outcome { get; set; }
 }
 
-/// <summary>A fault with its resolved targets. Its kind and its text are those of its line in the scenario.</summary>
+/// <summary>
+/// A fault as drawn in the diagram, with symbolic targets such as "leader" resolved to nodes. <c>Kind</c> and <c>Text</c> use the scenario
+/// file's syntax.
+/// </summary>
 internal sealed record FaultSpan(
     TrueTime Begun, string Kind, string Text, IReadOnlyList<int> Targets, IReadOnlyList<(int From, int To)> Directions)
 {
@@ -47,7 +50,7 @@ internal sealed record LockSpan(int Node, TrueTime Begun, HeldLock Lock)
     /// <summary>Why the lease ended, or null if it has not ended or the holder's process has exited.</summary>
     public LeaseEndReason? Reason { get; set; }
 
-    /// <summary>The fence of the holder at the end.</summary>
+    /// <summary>The holder's fence (the deadline for relying on its session) at the moment the lease ended.</summary>
     public TrueTime Fence { get; set; } = TrueTime.Never;
 }
 

@@ -18,20 +18,20 @@ internal sealed record RecordedMessage(int From, int To, TrueTime Sent, byte[] F
     /// <summary>The reason for the loss, or null.</summary>
     public string? Loss { get; set; }
 
-    /// <summary>Whether the network duplicated another message.</summary>
+    /// <summary>Whether this message is a duplicate created by the network.</summary>
     public bool IsCopy { get; init; }
 }
 
 /// <summary>
-/// Records the messages in a direction of a link: those that wait and those in transit. Links only report that the next message has left,
-/// arrived or was lost. This class finds out which message it is.
+/// Tracks the queued and in-flight messages in one direction of a link, for the diagram. The link reports only that some message has left,
+/// arrived or was lost, and this class works out which one.
 /// </summary>
 internal sealed class Route(DiagramData diagramData, int from, int to, ulong connection = 0)
 {
     private readonly Queue<RecordedMessage> _waiting = new();
     private readonly List<RecordedMessage> _inFlight = [];
 
-    /// <summary>Records a new message, which waits until <see cref="Left"/>.</summary>
+    /// <summary>Records a new message, which stays queued at the sender until <see cref="Left"/> is called.</summary>
     public void Sent(ReadOnlySpan<byte> frames, string? word = null)
     {
         var flight = new RecordedMessage(from, to, diagramData.Now, frames.ToArray(), word, connection);
@@ -39,7 +39,10 @@ internal sealed class Route(DiagramData diagramData, int from, int to, ulong con
         diagramData.Add(flight);
     }
 
-    /// <summary>Marks the oldest waiting message as in transit. If none waits, the network has duplicated the last one.</summary>
+    /// <summary>
+    /// Marks the oldest queued message as in flight. If the queue is empty, the network has duplicated the previous message, so a copy is
+    /// recorded.
+    /// </summary>
     public void Left(TrueTime arrives)
     {
         if (!_waiting.TryDequeue(out var flight))

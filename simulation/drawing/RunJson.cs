@@ -2,9 +2,12 @@ using System.Buffers;
 
 namespace Quorate.Simulation.Drawing;
 
-/// <summary>Writes a recorded run as JSON for the script of the page. A lane is the node of a computer.</summary>
+/// <summary>
+/// Serializes a recorded run as JSON for the diagram page's script. Each machine has a lane, identified by its node number.
+/// </summary>
 /// <remarks>
-/// The JSON consists of arrays of numbers. Texts are indexes into a list, since most of them occur often. Times are in microseconds.
+/// The JSON consists of arrays of numbers. Strings are stored as indexes into a string table, since most of them repeat. Times are in
+/// microseconds.
 /// </remarks>
 internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string command, LockTakeover? takeover)
 {
@@ -98,7 +101,8 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
     {
         Numbers(json, Micros(fault.Begun), Micros(fault.Ended), Word(fault.Kind), Word(fault.Text));
         NumberList(json, [.. fault.Targets]);
-        NumberList(json, [.. fault.Directions.SelectMany(static link => new[] { link.From, link.To })]);   // flat: pairs in sequence
+        // The link directions are flattened: from, to, from, to, and so on.
+        NumberList(json, [.. fault.Directions.SelectMany(static link => new[] { link.From, link.To })]);
     }
 
     private void WriteMessages(Utf8JsonWriter json)
@@ -134,7 +138,10 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
             (long)seen.Timeout.TotalMilliseconds));
     }
 
-    /// <summary>Returns the lane of a client. The sessions of user code are numbered round-robin across the client machines.</summary>
+    /// <summary>
+    /// Returns the diagram lane of the given client number. Each session opened by user code has its own client number, which identifies
+    /// its machine modulo the number of client machines.
+    /// </summary>
     private int LaneOf(int client) => _world.Members.Length + (client - 1) % _world.Scenario.Clients.Count;
 
     /// <summary>Returns a time in microseconds, or −1 for never.</summary>
@@ -143,7 +150,7 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
     /// <summary>Interns a string in the page's string table, and returns its index.</summary>
     private int Word(string text) => _words.TryAdd(text, _words.Count) ? _words.Count - 1 : _words[text];
 
-    /// <summary>Returns the beginning of a long text.</summary>
+    /// <summary>Truncates the given text to <c>CharactersMax</c> characters, and marks a truncation with an ellipsis.</summary>
     private static string Clip(string text) => text.Length <= CharactersMax ? text : text[..CharactersMax] + "…";
 
     /// <summary>Describes a write or a flush.</summary>

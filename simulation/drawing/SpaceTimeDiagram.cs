@@ -5,15 +5,16 @@ namespace Quorate.Simulation.Drawing;
 /// The page contains its own explanations.
 /// </summary>
 /// <remarks>
-/// The scenario runs again with a <see cref="DiagramData"/>. After a violation, the diagram shows the messages before it, or those around
-/// the start of the stalled wait for a liveness violation. Otherwise it opens at a given time, the first takeover or the first fault.
+/// The scenario is run again with a <see cref="DiagramData"/> recorder. For a safety violation, the diagram shows the messages that precede
+/// it. For a liveness violation, it shows those around the time when progress stopped. Without a violation, it opens at the requested time,
+/// the first lock takeover or the first fault.
 /// </remarks>
 internal static class SpaceTimeDiagram
 {
-    /// <summary>How long before the first fault or takeover the diagram begins.</summary>
+    /// <summary>How long before the first fault or lock takeover the diagram begins.</summary>
     private static readonly TimeSpan LeadIn = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long before the start of a stalled wait the diagram begins.</summary>
+    /// <summary>For a liveness violation, the diagram begins this long before progress stopped.</summary>
     private static readonly TimeSpan WaitLeadIn = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs a scenario and draws it.</summary>
@@ -25,18 +26,20 @@ internal static class SpaceTimeDiagram
     public static (string Page, Outcome Outcome) Draw(Scenario scenario, Violation? violation, string command, TimeSpan? from = null)
         => Draw(scenario, violation, command, diagramData => new World(scenario, diagramData: diagramData).Run(), from);
 
-    /// <summary>Draws a scenario that the given function runs.</summary>
+    /// <summary>Draws the given scenario, using <paramref name="run"/> to execute it with a recorder attached.</summary>
     internal static (string Page, Outcome Outcome) Draw(
         Scenario scenario, Violation? violation, string command, Func<DiagramData, Outcome> run, TimeSpan? from = null)
     {
         var diagramData = new DiagramData(Begin(scenario, violation, from), isNewest: violation is { Wait: null } && from is null);
         var outcome = run(diagramData);
-        // Expectations are checked when the run is over, so there is nothing to see at the time of that violation.
+        // Focus on the first lock takeover unless there is a violation to show. A failed expectation does not count: expectations are
+        // checked after the run, so nothing happens at the time of that violation.
         var prefersTakeover = violation is null or { Checker: nameof(Expectations) };
         var takeover = prefersTakeover && from is null ? LockTakeover.FirstOf(diagramData) : null;
         if (takeover is not null && (takeover.At < diagramData.Window.From || takeover.At > diagramData.Window.To))
         {
-            // A page holds only some of a busy run's messages, and the time of the takeover was unknown until now.
+            // The lock takeover lies outside the recorded window, because a page holds only part of a busy run. Now that its time is known,
+            // run again and record from just before it.
             takeover = takeover with { Since = TrueTime.Later(TrueTime.Start, takeover.At + -LeadIn) };
             diagramData = new(takeover.Since, isNewest: false);
             outcome = run(diagramData);
@@ -44,7 +47,7 @@ internal static class SpaceTimeDiagram
         return (Page(new RunJson(diagramData, outcome, command, takeover)), outcome);
     }
 
-    /// <summary>Returns a page that draws a run.</summary>
+    /// <summary>Builds the diagram's self-contained HTML page from the template, styles, scripts and run data.</summary>
     private static string Page(RunJson run) => Text("page.html")
         .Replace("{{style}}", Text("page.css"), StringComparison.Ordinal)
         .Replace("{{run}}", run.Json(), StringComparison.Ordinal)
@@ -62,7 +65,7 @@ internal static class SpaceTimeDiagram
         return first <= LeadIn ? TrueTime.Start : TrueTime.Start + (first - LeadIn);
     }
 
-    /// <summary>Returns an embedded file.</summary>
+    /// <summary>Returns the text of the embedded resource with the given name.</summary>
     public static string Text(string name)
     {
         using var reader = new StreamReader(typeof(SpaceTimeDiagram).Assembly.GetManifestResourceStream(name)!);

@@ -1,37 +1,40 @@
 namespace Quorate.Simulation;
 
-/// <summary>The failpoints of a member: the branches that faults have enabled, and the faults that wait for a failpoint.</summary>
-/// <remarks>Both persist across server restarts.</remarks>
+/// <summary>
+/// Controls one member's failpoints. It tracks which rarely taken code branches the scenario's faults have forced on, and which faults are
+/// waiting for a failpoint to trigger them.
+/// </summary>
+/// <remarks>This state persists across server restarts.</remarks>
 internal sealed class FailpointSwitches(MemberComputer member)
 {
     private readonly List<(Failpoint Point, Action Then)> _awaited = [];
-    private readonly int[] _faults = new int[(int)Failpoints.FirstMoment];   // the active faults of each branch
+    private readonly int[] _faults = new int[(int)Failpoints.FirstMoment];   // for each branch, the number of active faults that enable it
     private uint _enabled;
-    private uint _taken;   // the branches that were taken since they were enabled; each counts once for each fault
+    private uint _taken;   // A bit mask of the branches taken since they were last enabled, so that each is counted only once per fault.
 
     /// <summary>When a failpoint last made the member start an election without a pre-vote.</summary>
     public TrueTime ForcedElectionAt { get; private set; }
 
     public bool IsAnyEnabled => _enabled != 0;
 
-    /// <summary>Enables a branch starting with the next batch.</summary>
+    /// <summary>Forces the server to take the given failpoint branch, starting with its next batch.</summary>
     public void Enable(Failpoint branch)
     {
         _faults[(int)branch]++;
         (_enabled, _taken) = (_enabled | Bit(branch), _taken & ~Bit(branch));
     }
 
-    /// <summary>Disables a branch from the next batch on, unless another fault still enables it.</summary>
+    /// <summary>Stops forcing the given failpoint branch from the next batch on, unless another fault still enables it.</summary>
     public void Disable(Failpoint branch)
     {
         if (--_faults[(int)branch] == 0)
             _enabled &= ~Bit(branch);
     }
 
-    /// <summary>Calls a function once, when the failpoint fires next.</summary>
+    /// <summary>Registers a callback that runs once, the next time the given failpoint fires.</summary>
     public void Await(Failpoint point, Action then) => _awaited.Add((point, then));
 
-    /// <summary>Passes the enabled branches to the server, before a batch.</summary>
+    /// <summary>Copies the set of enabled failpoints into the server's Raft instance. Called before each batch.</summary>
     public void Apply(Raft raft) => (raft.Failpoints ??= new()).Enabled = _enabled;
 
     /// <summary>Counts the failpoints that have fired since the last call, and begins the faults that wait for them.</summary>

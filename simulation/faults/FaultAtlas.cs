@@ -1,9 +1,9 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Decides which members may suffer disk corruption, so that each entry stays intact on a majority of the voters. If the core still fails
-/// to converge, that is a server bug. Where the effect of corruption cannot be known in advance, this class looks afterwards for proof that
-/// committed data is lost.
+/// Decides which members may suffer disk corruption, so that each entry stays intact on a majority of the voters. If the core (the majority
+/// that is healed in the calm phase) still fails to converge, that is a server bug. Where the effect of corruption cannot be known in
+/// advance, this class looks afterwards for proof that the injected faults destroyed committed data.
 /// </summary>
 /// <remarks>
 /// No entry rots without a flush mark that covers it, as no server could detect its loss (kernel/docs/design.md#torn-tail-or-corruption).
@@ -18,21 +18,27 @@ namespace Quorate.Simulation;
 /// </remarks>
 internal sealed class FaultAtlas(World world) : Checker
 {
-    // By the id of a member: the last entry that it knew to be committed.
+    // Indexed by server id: the last entry that the member knew to be committed.
     private readonly LogIndex[] _knownCommitted = new LogIndex[byte.MaxValue + 1];
     private LogPosition _committed;
 
-    /// <summary>The proof that corruption has destroyed an entry without which the core cannot continue, or null.</summary>
+    /// <summary>
+    /// Evidence that injected corruption has destroyed an entry that the cluster needs, or null. If set, a failure to make progress is not
+    /// a violation.
+    /// </summary>
     public Excuse? Loss { get; private set; }
 
-    /// <summary>Whether no disk of the core has ever been corrupted.</summary>
+    /// <summary>Whether corruption has spared all disks of the core, the majority that must make progress in the calm phase.</summary>
     private bool IsCoreIntact => !Core.Any(static member => member.Disk.Corruption.HasHappened);
 
     private IEnumerable<MemberComputer> Core => world.Members.Where(IsOfCore);
 
     private IEnumerable<MemberComputer> Voters => world.Members.Take(world.Scenario.Members);
 
-    /// <summary>Returns whether a corrupting fault may affect a member at all.</summary>
+    /// <summary>
+    /// Returns whether the given corruption fault may hit the given member. A fault with unpredictable effects is allowed only outside the
+    /// core majority, and only while the core's disks are intact.
+    /// </summary>
     public bool MayCorrupt(Fault fault, MemberComputer member) => fault.IsEffectKnown || (IsCoreIntact && !IsOfCore(member));
 
     /// <summary>
@@ -53,10 +59,13 @@ internal sealed class FaultAtlas(World world) : Checker
     /// <inheritdoc/>
     public override void Wiped(ServerId member) => _knownCommitted[member.Value] = LogIndex.Zero;
 
-    /// <summary>Returns whether a sector of a member's journal or snapshot may rot.</summary>
+    /// <summary>
+    /// Returns whether bit rot may be injected into the given sector without causing data loss that the cluster cannot recover from.
+    /// </summary>
     public bool MayRot(MemberComputer member, SimFile file, int sector)
     {
-        // No server can detect the loss of entries together with their only flush mark.
+        // Spare journal sectors that no surviving flush mark proves to be flushed. A server would mistake their corruption for a torn tail,
+        // and so not detect the loss.
         var durable = DurableLog.Of(member.Disk);
         if (file.Name.Kind == DiskFileKind.Journal && !durable.IsProven(file.Name.Number, sector))
             return false;
@@ -73,7 +82,8 @@ internal sealed class FaultAtlas(World world) : Checker
                 || IsMajority(others.Count(other => DurableLog.Of(other.Disk).HasAllUpTo(end)));
         var offset = sector * SimFile.SectorBytes;
         if (file.Name.Kind != DiskFileKind.Journal)
-            return offset >= TailMarkState.SlotDistance;   // the first slot stays intact
+            // Superblock or tail mark: only the second slot may be corrupted, so that the first copy stays intact.
+            return offset >= TailMarkState.SlotDistance;
         if (offset < SegmentHeader.RecordsAt)
             return IsRedundantHeader(file, offset);
         var elsewhere = others.ConvertAll(HasEntry);
@@ -81,7 +91,8 @@ internal sealed class FaultAtlas(World world) : Checker
     }
 
     /// <summary>
-    /// Returns whether an offset is one of two intact header copies. A member that loses both may not detect its data loss.
+    /// Returns whether the given offset holds one of a journal segment's two header copies, and both are still intact. Only then may one be
+    /// corrupted, because a member that loses both may not detect its data loss.
     /// </summary>
     private static bool IsRedundantHeader(SimFile segment, int offset)
     {
@@ -90,8 +101,9 @@ internal sealed class FaultAtlas(World world) : Checker
     }
 
     /// <summary>
-    /// Records the last entry before a server with a corrupt disk starts, since it will discard everything after the corruption. An entry
-    /// that a majority has flushed by then may have been acknowledged, even if no member still knows that it is committed.
+    /// Called before a member starts. If its disk is corrupt, recovery will discard everything after the corruption, so its last entry is
+    /// first recorded as committed if a majority has flushed it. Such an entry may have been acknowledged to a client, even if no member
+    /// still knows that it is committed.
     /// </summary>
     public void Starting(MemberComputer member)
     {
@@ -120,8 +132,9 @@ internal sealed class FaultAtlas(World world) : Checker
     }
 
     /// <summary>
-    /// Returns an excuse if every majority includes a corrupt member that lost an entry which no reachable member can supply. That entry
-    /// may have been committed with the help of an unreachable or corrupt member, so no leader may be elected without it.
+    /// Returns a legitimate reason for the cluster to have no leader, or null. There is one if every majority includes a corrupt member
+    /// that lost an entry which no reachable member can supply. That entry may have been committed with the help of an unreachable or
+    /// corrupt member, so no leader may be elected without it.
     /// </summary>
     private Excuse? FindUndecided(List<MemberComputer> holders, List<MemberComputer> corrupt)
     {
@@ -138,8 +151,8 @@ internal sealed class FaultAtlas(World world) : Checker
         holder.IsUp && HasEntry(holder)(DurableLog.Of(holder.Disk).Last is var last && last.Term > lost.Term ? last : lost);
 
     /// <summary>
-    /// Returns a test for the entries that a member has, or will have after it starts. Entries after corruption do not count, even if they
-    /// are intact.
+    /// Returns a predicate for the log entries that the given member holds, or will hold after it starts. Recovery discards all entries
+    /// after a corrupt one, so they count only while the member keeps running with the corruption undetected.
     /// </summary>
     private static Predicate<LogPosition> HasEntry(MemberComputer member)
     {

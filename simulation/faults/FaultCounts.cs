@@ -29,11 +29,11 @@ internal enum FaultClass
     Reorder,
     /// <summary>A connection broke.</summary>
     Break,
-    /// <summary>A link had too much unsent data.</summary>
+    /// <summary>A link's queue of unsent data exceeded its capacity.</summary>
     Overflow,
-    /// <summary>A server waited for a slow reader because of too much unsent data.</summary>
+    /// <summary>A server applied backpressure because the receiver was reading too slowly.</summary>
     SlowReader,
-    /// <summary>A wall clock was set.</summary>
+    /// <summary>A wall clock jumped forward or backward.</summary>
     ClockJump,
     /// <summary>A clock's rate changed.</summary>
     ClockRate,
@@ -47,19 +47,19 @@ internal enum FaultClass
     FailedWrite,
     /// <summary>A flush failed.</summary>
     FailedFlush,
-    /// <summary>A read or a listing failed.</summary>
+    /// <summary>A file read or directory listing failed.</summary>
     FailedRead,
-    /// <summary>Flushed data changed.</summary>
+    /// <summary>Flushed data was corrupted on disk.</summary>
     BitRot,
-    /// <summary>A write went to another place in the file.</summary>
+    /// <summary>A disk write landed at the wrong offset in its file.</summary>
     Misdirection,
-    /// <summary>A flush reported success without any effect.</summary>
+    /// <summary>A flush reported success without making the data durable.</summary>
     Lie,
     /// <summary>A member's disk was emptied or replaced by an older copy.</summary>
     Wipe,
     /// <summary>The operator changed the membership.</summary>
     MemberChange,
-    /// <summary>A server took a branch that a fault had enabled.</summary>
+    /// <summary>A failpoint forced a server to take a rarely used code path.</summary>
     RareBranch,
     /// <summary>A new connection waited for a name server.</summary>
     SlowLookup,
@@ -67,7 +67,7 @@ internal enum FaultClass
     Upgrade,
     /// <summary>A member took over from ZooKeeper.</summary>
     Takeover,
-    /// <summary>An ensemble that had stopped all writes was replaced by its export.</summary>
+    /// <summary>A cluster stopped all writes and was replaced by a new cluster that started from its exported state.</summary>
     Export,
     /// <summary>A member of another ensemble connected.</summary>
     Stranger,
@@ -75,7 +75,9 @@ internal enum FaultClass
     SlowLink,
 }
 
-/// <summary>How often each class of fault had an effect. A class that never has an effect in a whole campaign tests nothing.</summary>
+/// <summary>
+/// Counts how often each class of fault had an effect, to reveal faults that never have one across many seeds and so test nothing.
+/// </summary>
 internal sealed class FaultCounts
 {
     private readonly long[] _counts = new long[Enum.GetValues<FaultClass>().Length];

@@ -1,9 +1,10 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Prints and parses a fault as a line, such as <c>at 4s cut 1,2 -> others for 3s</c>. Senders and receivers are separated by -> (one way)
-/// or | (both ways). Then follow, in any order, a duration, an amount (x20, 500ppm, by -3s), the mode of a crash, the kind of a file or of
-/// frames, a branch, the flush that a crash or kill waits for (before superblock), and the failpoint that any fault waits for (on elected).
+/// Prints and parses the fault lines of a scenario file, such as <c>at 4s cut 1,2 -> others for 3s</c>. Senders and receivers are separated
+/// by -> (one way) or | (both ways). Options follow in any order: a duration, an amount (x20, 500ppm, by -3s), a crash mode, a file or
+/// frame kind, a failpoint to enable, a flush that triggers a crash or kill (<c>before superblock</c>), and a failpoint that triggers the
+/// fault (<c>on elected</c>).
 /// </summary>
 internal static class FaultText
 {

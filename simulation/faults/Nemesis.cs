@@ -1,6 +1,8 @@
 namespace Quorate.Simulation;
 
-/// <summary>Starts and ends the faults of a scenario. At the end of the storm, active faults end, and later ones are skipped.</summary>
+/// <summary>
+/// Injects a scenario's faults and ends them on schedule. When the storm phase ends, all active faults end and any later ones are skipped.
+/// </summary>
 internal sealed class Nemesis(World world) : IEventTarget
 {
     private sealed record ActiveFault(Fault Fault, List<Computer> Targets, List<(int From, int To)> Directions, List<int> FormerDrifts);
@@ -9,10 +11,12 @@ internal sealed class Nemesis(World world) : IEventTarget
 
     private readonly List<ActiveFault?> _active = [];
     private readonly List<int?> _triggeredBy = [];    // the node whose flush or failpoint triggered the fault
-    private readonly List<long?> _countsBefore = [];   // the count of the fault's class when the fault began
+    // For each fault, the value of CountOf when it began. If the count has grown since, the fault had an effect.
+    private readonly List<long?> _countsBefore = [];
     private readonly List<bool> _hadEffect = [];
-    private long _operatorRequests;                // requests to operators, and to servers that could carry them out
-    private int _ended;                  // the faults before this position have ended or are skipped
+    // The effect count for faults that have no FaultClass of their own: the operator requests that could be carried out.
+    private long _operatorRequests;
+    private int _ended;                  // faults with a lower index have ended, or will never begin
 
     /// <summary>
     /// The last time at which a fault was active. An application's graceful shutdown does not count, because it impairs nothing else.
@@ -22,7 +26,9 @@ internal sealed class Nemesis(World world) : IEventTarget
     /// <summary>Whether any fault has begun.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>Schedules the faults of the scenario, or adds faults after them.</summary>
+    /// <summary>
+    /// Schedules the given faults. They are numbered after those already added, and must match the order of the scenario's fault list.
+    /// </summary>
     public void Add(IReadOnlyList<Fault> faults)
     {
         foreach (var fault in faults)
@@ -98,7 +104,9 @@ internal sealed class Nemesis(World world) : IEventTarget
             Impair(fault, from, to);
         CheckEffect(number);
         if (fault.Kind == FaultKind.Rot)
-            _countsBefore[number] = null;   // bit rot takes effect immediately or never; later rot is another fault's
+            // Bit rot takes effect immediately or never. Stop comparing counts, so that a later fault's bit rot is not credited to this
+            // one.
+            _countsBefore[number] = null;
         world.QuorumHealth.Update();
         if (!fault.Lasts)
             return;
@@ -117,7 +125,9 @@ internal sealed class Nemesis(World world) : IEventTarget
         return true;
     }
 
-    /// <summary>Waits for the first target that flushes the kind of file, or at which the failpoint fires.</summary>
+    /// <summary>
+    /// Defers the given fault until one of its targets performs the triggering flush or reaches the triggering failpoint.
+    /// </summary>
     private void AwaitCue(int number, List<int> targets)
     {
         var fault = world.Scenario.Faults[number];
@@ -129,8 +139,9 @@ internal sealed class Nemesis(World world) : IEventTarget
     }
 
     /// <summary>
-    /// Begins a fault whose trigger has fired. Link and disk faults begin immediately, so that they hit the current batch's effects. Other
-    /// faults are queued after the events already scheduled for this instant.
+    /// Begins a fault whose trigger has fired, unless it was triggered before or the storm has ended. Link faults and disk delays begin
+    /// immediately, so that they hit the messages and disk requests of the current batch. Other faults are queued after the events already
+    /// scheduled for this instant.
     /// </summary>
     private bool TryTrigger(int number, MemberComputer member)
     {
@@ -149,7 +160,7 @@ internal sealed class Nemesis(World world) : IEventTarget
     private void CheckEffect(int number) =>
         _hadEffect[number] |= _countsBefore[number] is { } before && CountOf(world.Scenario.Faults[number].Kind) > before;
 
-    /// <summary>Returns how often the effect of a kind of fault has occurred in the world.</summary>
+    /// <summary>Returns how many times faults of the given kind have had an effect so far in this run.</summary>
     private long CountOf(FaultKind kind) => kind switch
     {
         FaultKind.Pause => world.Counts[FaultClass.Pause],
@@ -438,7 +449,9 @@ internal sealed class Nemesis(World world) : IEventTarget
         return directions;
     }
 
-    /// <summary>Returns the targets of a fault. If the senders are the other members, they are all members except the receivers.</summary>
+    /// <summary>
+    /// Resolves the given fault's targets to nodes. As a target, "others" means all members except the fault's receivers.
+    /// </summary>
     private List<int> TargetsOf(Fault fault) =>
         Resolve(fault.Targets, besides: fault.Targets.Contains(FaultTarget.Others) ? Resolve(fault.Receivers, besides: []) : []);
 

@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Actors;
 /// </remarks>
 internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClient(plan, ports)
 {
-    /// <summary>The names of the workloads. Each registers below a znode with its name in the plural, such as /providers.</summary>
+    /// <summary>The workload names. Each workload creates its znodes under the plural of its name, such as /providers.</summary>
     public const string Provider = "provider", Consumer = "consumer", Waiter = "waiter";
 
     private const int SetWatchesXid = -8, Persistent = 0, Ephemeral = 1, EphemeralSequential = 3, SequenceDigits = 10, UrlLength = 200;
@@ -18,10 +18,10 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClie
     private Zxid _replied;
     private Instant _releaseAt = Instant.Never;
 
-    /// <summary>The path of the znode that the client believes to own, or null.</summary>
+    /// <summary>The path of the ephemeral znode that the client believes it owns, or null.</summary>
     public string? Znode { get; private set; }
 
-    /// <summary>The zxid at which a consumer has read its last list.</summary>
+    /// <summary>The zxid at which a consumer last read the list of providers.</summary>
     public Zxid ListedAt { get; private set; }
 
     /// <summary>Whether the client believes that it holds the lock.</summary>
@@ -29,15 +29,19 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClie
 
     public string Workload => Plan.Workload;
 
-    /// <summary>The time until the next ping, or until the release if that is earlier.</summary>
+    /// <summary>The time until the client must next ping or release the lock, whichever comes first.</summary>
     private TimeSpan IdleTime => Instant.Earlier(Now + PingInterval, _releaseAt) - Now;
 
     private string Home => HomeOf(Workload);
 
-    /// <summary>The prefix of a waiter's znode name, which lets it find the znode if the create's reply was lost.</summary>
+    /// <summary>
+    /// The prefix of this client's lock znode. It contains the session id, so the client can find the znode if the create's reply is lost.
+    /// </summary>
     private string Prefix => $"_c_{Session}-lock-";
 
-    /// <summary>The name of a provider or consumer. Dubbo puts a whole URL with its parameters there.</summary>
+    /// <summary>
+    /// The znode name of a provider or consumer. It is padded to a realistic length, because Dubbo uses a whole URL as the name.
+    /// </summary>
     /// <remarks>
     /// The name includes the session id. If a restarted process reused the name, a late delete from the old process could remove its znode.
     /// </remarks>
@@ -49,7 +53,7 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClie
 
     public static bool Runs(ClientPlan plan) => plan.Workload is Provider or Consumer or Waiter;
 
-    /// <summary>Returns the parent of the znodes of a workload.</summary>
+    /// <summary>Returns the path under which clients of the given workload create their znodes.</summary>
     public static string HomeOf(string workload) => $"/{workload}s";
 
     protected override void Act()
@@ -91,7 +95,8 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClie
         else if (xid != PingXid)
             _replied = zxid;
         if (xid > 0 && _outstanding is Request.Read { Watch: true })
-            Continue(_outstanding, new(error, zxid));   // the checkers read the content
+            // Skip parsing the reply's body: this client does not need it, and the checkers parse and verify it on their own.
+            Continue(_outstanding, new(error, zxid));
         else if (xid > 0 && AnswerReader.TryRead(_outstanding!, zxid, error, body, out var answer))
             Continue(_outstanding!, answer);
     }
@@ -113,7 +118,8 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClie
             case (Request.Create { Flags: Persistent }, ErrorCode.Ok or ErrorCode.NodeExists):
                 Ask(request.Path == Home ? Register : List);
                 break;
-            case (Request.Create, ErrorCode.Ok or ErrorCode.NodeExists):   // it exists if the reply to an earlier create was lost
+            // NodeExists counts as success: an earlier create took effect, but its reply was lost.
+            case (Request.Create, ErrorCode.Ok or ErrorCode.NodeExists):
                 Znode = answer.Error == ErrorCode.Ok ? answer.Path : request.Path;
                 Ask(Workload == Provider ? null : List);
                 break;
@@ -139,7 +145,10 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClie
         }
     }
 
-    /// <summary>Finds the client's place in the queue. Returns the request that joins it or watches the predecessor, or null.</summary>
+    /// <summary>
+    /// Finds the client's position in the lock queue. Returns the next request, which either joins the queue or watches the predecessor, or
+    /// returns null if the client now holds the lock.
+    /// </summary>
     private Request? TakePlace(IReadOnlyList<string> names)
     {
         var prefix = Prefix;

@@ -2,13 +2,17 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The world of the swarm with fleets of providers, consumers and waiters.</summary>
+/// <summary>
+/// Generates random scenarios with large numbers of lightweight clients: service providers, service consumers and lock waiters.
+/// </summary>
 internal static class FleetWorld
 {
     /// <summary>One in this many fleet scenarios is large, with 1,000 to 10,000 clients instead of 40 to 160.</summary>
     private const int LargeEvery = 64;
 
-    /// <summary>Derives a fleet scenario from a fault-free scenario. It has either one outage or the ordinary faults.</summary>
+    /// <summary>
+    /// Derives a fleet scenario from the given fault-free scenario. The result has either a single outage or the usual random faults.
+    /// </summary>
     public static Scenario Draw(Scenario scenario)
     {
         var chance = scenario.Choice("swarm fleets");
@@ -21,7 +25,7 @@ internal static class FleetWorld
             ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 100, 1000)),
             Spread = TimeSpan.FromMilliseconds(Pick(ref chance, 50, 2000)),
         };
-        // The cost of listing is readers times children, so a large scenario mainly adds consumers.
+        // Keep the child lists short, because listing them costs readers times children. A large scenario therefore mainly adds consumers.
         var (providers, waiters) = (2 + chance.Below(8), Math.Min(size / 4, 200));
         scenario = scenario with
         {
@@ -32,10 +36,12 @@ internal static class FleetWorld
                 fleet with { Number = 3, Workload = FleetClient.Waiter, Count = waiters },
             ],
             Storm = TimeSpan.FromSeconds(12),
-            // Each new leader measures session silence anew, so one term needs enough zxids to close all the sessions of crashed clients.
+            // Give each term enough zxids to expire the sessions of all crashed clients. Running out of zxids forces a new term, whose
+            // leader measures session silence anew.
             Limits = scenario.Limits with { ZxidCounter = Math.Max(scenario.Limits.ZxidCounter, 8 * (uint)size) },
         };
-        // Nobody serves thousands of clients with a log of 16 entries, or with a snapshot after every third entry.
+        // Large fleets use the default settings. Randomized ones, such as a 16-entry log or a snapshot every third entry, are unrealistic
+        // for thousands of clients.
         if (isLarge)
             scenario = scenario with { Limits = new(), Settings = new(), Network = new(), Disk = new(), BatchInputs = 256 };
         else if (chance.Below(2) == 0)

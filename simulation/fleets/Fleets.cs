@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of fleets. No healthy session expires, and a release wakes at most one waiter. In the calm each process comes to own one
-/// znode, each consumer has the true list, the first waiter holds the lock, and the load returns to normal. All other checkers check the
-/// processes as well.
+/// Checks scenarios with fleets of <c>FleetClient</c> processes, in addition to the usual checkers. No healthy session may expire, and a
+/// lock release may wake at most one waiter. In the calm phase each process must come to own one znode, each consumer must have the current
+/// provider list, the first waiter must hold the lock, and the load must return to normal.
 /// </summary>
 /// <remarks>A session is healthy if one of its requests was confirmed, and no fault has occurred since that request was sent.</remarks>
 internal sealed class Fleets(World world) : Checker

@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// Checks for metastable failures: a load that the cluster sustained before a disturbance must be sustained again, within a time bound
-/// derived from the recovery work (docs/fleets.md#overload). The load consists of the clients with a <see cref="Promise"/>.
+/// derived from the recovery work (docs/fleets.md#overload). Only clients whose plan sets a <see cref="Promise"/> count as that load.
 /// </summary>
 /// <remarks>
 /// A client counts as "carried" if it is connected and has no overdue request. The warm-up measures the CPU time needed to connect all
@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Checking;
 /// </remarks>
 internal sealed class LoadRecovery(World world) : Checker
 {
-    /// <summary>The time after which a request is overdue, and the longest back-off of a client.</summary>
+    /// <summary>How long a request may stay unanswered before it counts as overdue, and a client's longest reconnect backoff.</summary>
     private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(2), Backoff = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<int, ClientPlan> _load =
@@ -30,7 +30,8 @@ internal sealed class LoadRecovery(World world) : Checker
 
     /// <summary>
     /// The time allowed for recovery after the last fault. Disconnected clients must time out and back off, and members may have to elect a
-    /// leader. Reconnecting may then take twice the time that it needs with the CPU capacity left by the steady load.
+    /// leader. The bound then allows twice the time that reconnecting all clients takes with the CPU capacity that the steady load leaves
+    /// free.
     /// </summary>
     private TimeSpan Bound
     {

@@ -3,8 +3,8 @@ using static Quorate.Simulation.Swarm;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The world of the swarm with a steady load of 30 to 70 %, and one trigger that could start a lasting outage
-/// (docs/fleets.md#overload). Its processors are slow, so that a few clients suffice.
+/// Generates random overload scenarios: a steady load of 30 to 70 % CPU, plus one disturbance that could cause a self-sustaining outage
+/// (docs/fleets.md#overload). The simulated CPUs are slow, so that a few clients suffice to load them.
 /// </summary>
 internal static class OverloadWorld
 {
@@ -15,7 +15,9 @@ internal static class OverloadWorld
     /// <summary>Draws an overload scenario with the given scenario's seed and member count.</summary>
     public static Scenario Draw(Scenario scenario) => Triggers[scenario.Choice("swarm trigger").Below(Triggers.Length)](Steady(scenario));
 
-    /// <summary>Returns a fault-free scenario with the default settings. Providers ping, and a few clients write.</summary>
+    /// <summary>
+    /// Returns the fault-free base scenario with default settings. Its load comes from idle clients that only ping, and a few writers.
+    /// </summary>
     public static Scenario Steady(Scenario scenario)
     {
         var client = new ClientPlan
@@ -40,13 +42,15 @@ internal static class OverloadWorld
     }
 
     /// <summary>
-    /// Spreads the same utilization over more clients on faster CPUs, so that a handshake fits within a client's timeout.
+    /// Returns the given scenario with more clients and faster CPUs, at the same utilization. The CPUs must be faster for a handshake to
+    /// complete within a client's timeout.
     /// </summary>
     public static Scenario Enlarged(Scenario steady)
     {
         const int Factor = 4;
         var clients = steady.Clients.Select(static plan => plan with { Promise = Promise.Recovers }).ToArray();
-        // Heartbeat load does not scale with the fleet, so add extra providers to keep the same utilization.
+        // Use more than Factor times the providers to keep the CPU utilization the same, because heartbeat load does not grow with the
+        // number of clients.
         var count = steady.Members switch
         {
             1 => 135,
@@ -61,7 +65,10 @@ internal static class OverloadWorld
         };
     }
 
-    /// <summary>Draws the slowdown at which the steady load takes 30 to 70 % of the busiest processor. A test measures that.</summary>
+    /// <summary>
+    /// Picks a random CPU slowdown factor at which the steady load uses 30 to 70 % of the busiest member's CPU. A test verifies the ranges
+    /// below.
+    /// </summary>
     private static int SlowdownFor(Scenario scenario)
     {
         var (least, most) = scenario.Members switch
@@ -73,16 +80,19 @@ internal static class OverloadWorld
         return least + scenario.Choice("swarm steady load").Below(most - least);
     }
 
-    /// <summary>Stalls one disk or all disks, while sessions that were logged as silent start pinging again.</summary>
+    /// <summary>
+    /// Adds a stall of one disk or all disks, and clients that resume pinging only after the leader has logged their sessions as silent.
+    /// </summary>
     private static Scenario WithStalledDisks(Scenario steady)
     {
         var chance = steady.Choice("swarm stalled disks");
         var targets = steady.Members < 3 ? "others" : Pick(ref chance, "others", "others", "follower", "leader");
         var at = (int)steady.WarmUp.TotalMilliseconds + chance.Below(1000);
         var latePinger = new ClientPlan { Number = 0, Workload = LatePinger.Name, SessionTimeout = TimeSpan.FromSeconds(4) };
-        // With few frames in flight, a stalled follower soon gets no more entries.
+        // Sometimes use a small replication window, so that the leader soon stops sending entries to a stalled follower.
         steady = steady with { Limits = steady.Limits with { InflightFrames = Pick(ref chance, 4, 64) } };
-        if (targets == "leader")   // its clients may have to follow the leadership to another member
+        // A stalled leader's clients may have to move to another member, so require them only to recover, not to stay connected.
+        if (targets == "leader")
             steady = steady with { Clients = [.. steady.Clients.Select(static plan => plan with { Promise = Promise.Recovers })] };
         return Deployments.WithFaults(Add(steady, 3, latePinger), [$"at {at}ms stall {targets} for {2000 + chance.Below(7500)}ms"]);
     }
@@ -110,7 +120,10 @@ internal static class OverloadWorld
         };
     }
 
-    /// <summary>Makes all clients reconnect at once, mostly with TLS. One client dies meanwhile, and its session must still end.</summary>
+    /// <summary>
+    /// Makes all clients reconnect simultaneously, usually with TLS. One client crashes at the same time, and its session must expire
+    /// despite the overload.
+    /// </summary>
     private static Scenario WithReconnects(Scenario steady)
     {
         var chance = steady.Choice("swarm reconnects");

@@ -10,13 +10,13 @@ internal sealed class Export(World world) : IEventTarget
 
     private MemberComputer? _member;
     private bool _mayStopEnsemble;
-    private (TrueTime At, WallTime Wall)? _stoppedAt;   // when the command saw that writes have stopped
+    private (TrueTime At, WallTime Wall)? _stoppedAt;   // when the export command saw that writes had stopped
     private (FolderExport Export, Zxid Deletions)? _result;
 
-    /// <summary>Whether the operator has begun, and has not stopped the ensemble yet.</summary>
+    /// <summary>Whether an export has begun and the operator has not stopped the old cluster yet.</summary>
     public bool IsUnderWay => _member is not null;
 
-    /// <summary>Runs the command, unless it runs already.</summary>
+    /// <summary>Starts the export command on the given member, unless an export or another cutover is already in progress.</summary>
     public void Begin(MemberComputer member)
     {
         if (IsUnderWay || world.Cutovers.IsWaiting)
@@ -25,10 +25,10 @@ internal sealed class Export(World world) : IEventTarget
         world.Events.Add(world.Now, this, 0);
     }
 
-    /// <summary>Lets the operator stop the ensemble as soon as the command has succeeded.</summary>
+    /// <summary>Allows the operator to stop the cluster as soon as the export command has succeeded.</summary>
     public void End() => _mayStopEnsemble = true;
 
-    /// <summary>Exports a backup that the command has asked for.</summary>
+    /// <summary>Converts the given backup into the export, if writes have stopped and no export has been made yet.</summary>
     public void Take(BackupReader backup)
     {
         if (_stoppedAt is { } stopped && _result is null)

@@ -32,18 +32,21 @@ internal sealed class OtherEnsemble
     /// <summary>
     /// Begins or ends a wrong-address fault: a member is connected to the other cluster's server instead of its peer with that id.
     /// </summary>
-    /// <remarks>A foreign leader can do the most harm, so the other cluster's leadership is moved to that server.</remarks>
+    /// <remarks>
+    /// The other cluster's leadership is moved to the wrongly connected server, because a foreign leader can do the most harm.
+    /// </remarks>
     public void Misdirect(int stranger, int member, bool isOn)
     {
         if (stranger >= World.Members.Length || member >= World.Members.Length)
-            return;   // the other ensemble has no spares
+            return;   // one of the nodes is a spare, which has no counterpart in the other cluster
         SwitchLink(stranger, member, isOn);
         if (isOn)
             World.Leader?.Ask(OperatorRequest.MoveLeadership, World.Members[stranger].Id.Value);
     }
 
     /// <summary>
-    /// Begins or ends a wrong-disk fault: a member is down, and the other cluster's server with its id takes over its links.
+    /// Begins or ends a fault in which the given member runs on another cluster's disk. To simulate that, the member is stopped, and the
+    /// other cluster's server with the same id takes over its network links.
     /// </summary>
     public void Swap(MemberComputer member, bool isOn)
     {

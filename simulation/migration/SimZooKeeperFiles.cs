@@ -2,10 +2,12 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Simulation;
 
-/// <summary>A ZooKeeper server's files by name, with the host's read loops for an import.</summary>
+/// <summary>
+/// The in-memory files of a simulated ZooKeeper server, keyed by name. It feeds them to the importer as a real host would from disk.
+/// </summary>
 internal sealed class SimZooKeeperFiles : Dictionary<string, byte[]>
 {
-    /// <summary>Reads the files that an import wants.</summary>
+    /// <summary>Runs an import of these files, supplying each file that the importer requests.</summary>
     /// <param name="limits">The limits of the member.</param>
     /// <param name="leftToTail">The number of newest transactions left for log tailing; null if ZooKeeper has stopped.</param>
     public FolderImport Import(Limits limits, int? leftToTail)

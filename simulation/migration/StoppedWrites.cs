@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The checker of the entry that stops writes: a member that has applied it answers no client, even after a restart.</summary>
+/// <summary>Checks that a member that has applied a StopWrites entry never replies to a client again, even after a restart.</summary>
 /// <remarks>The model skips all changes after the entry, so the other checkers notice a write that still takes effect.</remarks>
 internal sealed class StoppedWrites : MemberChecker
 {
     private LogIndex _stop = LogIndex.Max;
 
-    /// <summary>Whether a member has applied the entry. From then on no client is served and no session expires.</summary>
+    /// <summary>Whether any member has applied a StopWrites entry. From then on no client is served and no session expires.</summary>
     public bool HaveStopped => _stop != LogIndex.Max;
 
     /// <inheritdoc/>
@@ -19,7 +19,9 @@ internal sealed class StoppedWrites : MemberChecker
             _stop = entry.Index;
     }
 
-    /// <summary>Checks a member that sends a reply to a client.</summary>
+    /// <summary>
+    /// Reports a violation if the member replies to a client after having applied the StopWrites entry in an earlier batch.
+    /// </summary>
     public override void Replies(MemberComputer member, ClientLink? link, ReadOnlySpan<byte> frames)
     {
         if (link is not null && member.BeforeBatch.Applied >= _stop)

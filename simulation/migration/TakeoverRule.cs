@@ -1,20 +1,29 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// Checks a takeover. The first leader has every transaction that a majority of ZooKeeper's servers logged, and all their sessions. Its
-/// term exceeds every epoch that a majority accepted. If ZooKeeper's servers had diverged, the members must agree from the first membership
-/// entry on. A member may discard its import only in that case.
+/// Checks a takeover from a running ZooKeeper cluster. The first leader must have every transaction that a majority of ZooKeeper's servers
+/// logged, and all their sessions. Its term must exceed every epoch that a majority accepted. If ZooKeeper's servers had diverged, the
+/// members' states must agree from the first membership entry on, and only in that case may a member discard its import.
 /// </summary>
-/// <remarks>It gives these transactions to the model. So the other checkers compare replies and trees with what ZooKeeper had.</remarks>
+/// <remarks>
+/// This checker also applies ZooKeeper's transactions to the reference model, so that the other checkers compare replies and trees with
+/// ZooKeeper's state.
+/// </remarks>
 internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, TreeAgreement states) : MemberChecker
 {
     private readonly HashSet<ServerId> _rejecting = [];
     private bool _hasBegun, _hasAgreed;
 
-    /// <summary>Returns whether a member has given up its imported state. It is then repaired like a member with a corrupt disk.</summary>
+    /// <summary>
+    /// Returns whether the given member has discarded the state that it imported from ZooKeeper. Such a member is repaired like one with a
+    /// corrupt disk.
+    /// </summary>
     public bool HasRejectedImport(ServerId member) => _rejecting.Contains(member);
 
-    /// <summary>Checks a member after a batch.</summary>
+    /// <summary>
+    /// Checks that a member discards its imported state only if ZooKeeper's servers had diverged, and notifies the other checkers once it
+    /// has.
+    /// </summary>
     public override void BatchEnded(MemberComputer member)
     {
         if (member.Server!.Raft.IsImportRejected && _rejecting.Add(member.Id) && !zooKeeper.HasDifferences)

@@ -34,7 +34,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
         var position = _chance.Below(server.Length);
         var isLastOfItsLog = position + 1 == server.Length || server.BeginsLog(position + 1);
         if (isLastOfItsLog)
-            return;   // indistinguishable from a torn tail
+            return;   // corruption of a log's last record looks like a torn tail, so the import need not reject it
         var corrupt = (position, Corrupt(server.RecordAt(position)));
         var early = server.FilesAt(_chance.Below(server.Length + 1), corrupt);
         foreach (var (way, result) in ImportBothWays(early, server.FilesAt(server.Length, corrupt)))
@@ -61,17 +61,18 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
         var unusable = "";
         switch (_chance.Below(3))
         {
-            case 0:   // the server has crashed after it created a log, before its first record was whole
+            case 0:   // ZooKeeper crashed after creating a log file, before its first record was complete
                 var log = files.First(static file => file.Key.StartsWith("log.", StringComparison.Ordinal)).Value;
                 var written = _chance.Below(server.RecordAt(0).Length);
-                var padding = written < LogHeaderBytes ? 0 : 64;   // ZooKeeper allocates space after it has written the header
+                var padding = written < LogHeaderBytes ? 0 : 64;   // ZooKeeper preallocates zeros only once the header is written
                 files[$"log.{last.Value + 1:x}"] = [.. log[..written], .. new byte[padding]];
                 break;
-            case 1:   // the server has crashed while it wrote a snapshot
+            case 1:   // ZooKeeper crashed while writing a snapshot
                 unusable = server.SnapshotName(server.Length);
                 files[unusable] = files[newest.Name][.._chance.Below(files[newest.Name].Length)];
                 break;
-            case 2 when newest.Zxid != Zxid.Zero:   // the older snapshot and the logs have everything
+            // The newest snapshot is corrupt, but the older snapshot and the logs still hold all transactions.
+            case 2 when newest.Zxid != Zxid.Zero:
                 unusable = newest.Name;
                 files[unusable] = Flip(files[unusable]);
                 break;
@@ -108,7 +109,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
         while (tail is { IsAtEnd: false, Error: null, Interruption: null })
             final.ReadRound(tail, hasEnded: true);
         if (tail.Interruption is not null && early != final)
-            return TakeOver(final, final);   // the command imports again
+            return TakeOver(final, final);   // as the real command does, start over with a fresh import
         return new(tail.Error?.ToString() ?? tail.Interruption, import.Summary!.Snapshot, tail.Last);
     }
 }

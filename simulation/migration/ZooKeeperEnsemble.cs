@@ -1,7 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The ZooKeeper cluster to take over from: one transaction history, and a server with a prefix of it on each member's machine.
+/// The simulated ZooKeeper cluster that the members take over from. It has a single transaction history. Each member's machine runs a
+/// ZooKeeper server that has logged a prefix of that history.
 /// </summary>
 internal sealed class ZooKeeperEnsemble
 {
@@ -14,10 +15,11 @@ internal sealed class ZooKeeperEnsemble
         (_plan, History) = (plan, new(plan, scenario.Choice("zookeeper history")));
         var chance = scenario.Choice("zookeeper servers");
         var (all, majority) = (History.Transactions.Count, scenario.Members / 2 + 1);
-        // A leader may have been elected that has logged nothing. Its clients have seen zxids of its epoch.
+        // Sometimes make the last epoch newer than that of the last transaction. This models a ZooKeeper leader that was elected but logged
+        // nothing, whose clients have nevertheless seen zxids of its epoch.
         LastEpoch = new(History.Transactions[^1].Zxid.Epoch.Value + (uint)Swarm.Pick(ref chance, 0, 0, 1, 3));
-        // An import also applies the transaction after its snapshot, so snapshots must be old enough for every majority to have that
-        // transaction. The server chosen by IsOneAhead is the deliberate exception.
+        // Keep snapshots early enough that an import applies only transactions that every majority has. An import applies the fuzzy
+        // snapshot and also the transaction after it. The server chosen by IsOneAhead is the deliberate exception.
         var latestSnapshot = all - ZooKeeperHistory.Unacknowledged - ZooKeeperServer.FuzzyMax - 1;
         var firstOfMajority = chance.Below(scenario.Members);
         for (var node = 0; node < scenario.Members + scenario.Observers; node++)
@@ -31,7 +33,8 @@ internal sealed class ZooKeeperEnsemble
             byte[] rootData = node < plan.Diverged ? [(byte)node] : [];
             _servers.Add(new(History, length, snapshotAt, epoch.Value, rootData, scenario.Choice($"zookeeper server {node}"))
             {
-                // Crash only within the acknowledged prefix: a restarted server logs again only after a leader has confirmed its log.
+                // Place the crash within the acknowledged part of the history, because a restarted ZooKeeper server logs new transactions
+                // only after a leader has confirmed its log.
                 CrashedAt = plan.HasCrashes ? chance.Below(Math.Min(length, all - ZooKeeperHistory.Unacknowledged)) : 0,
             });
         }
@@ -53,15 +56,18 @@ internal sealed class ZooKeeperEnsemble
     /// <inheritdoc cref="ZooKeeperPlan.HasDifferences"/>
     public bool HasDifferences => _plan.HasDifferences;
 
-    /// <summary>Returns the server on the computer of a member; null for a spare.</summary>
+    /// <summary>Returns the ZooKeeper server on the given member's machine, or null for a spare member, which has none.</summary>
     public ZooKeeperServer? ServerAt(int node) => _servers.ElementAtOrDefault(node);
 
-    /// <summary>Returns whether a snapshot of any server, replayed up to a zxid, may give a state that never existed.</summary>
+    /// <summary>
+    /// Returns whether the given zxid falls within any server's fuzzy snapshot, so that an import up to that zxid may yield a state that
+    /// never existed.
+    /// </summary>
     public bool IsFuzzyAt(Zxid zxid) => _servers.Exists(server => server.IsFuzzyAt(zxid));
 
     public bool HasEnded(TrueTime now) => now >= TrueTime.Start + _plan.End;
 
-    /// <summary>Returns the number of transactions that the leader has logged by a time.</summary>
+    /// <summary>Returns how many transactions ZooKeeper's leader has logged by the given time.</summary>
     public int LoggedBy(TrueTime now)
     {
         var all = History.Transactions.Count;

@@ -18,7 +18,9 @@ internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble
 
     private World World => member.World;
 
-    /// <summary>Replaces the content of the disk by an import, for the process that is about to start.</summary>
+    /// <summary>
+    /// Erases the member's disk and fills it with a fresh import of ZooKeeper's files. Called just before the member's process starts.
+    /// </summary>
     public void Import()
     {
         var import = source.FilesAt(ensemble.LoggedBy(World.Now)).Import(member.Limits, Raft.UncommittedImports);
@@ -40,7 +42,10 @@ internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble
         World.Events.Add(World.Now + LookInterval, this, 0, subject);
     }
 
-    /// <summary>Reads the logs once. Returns true if the server was told to take over.</summary>
+    /// <summary>
+    /// Polls ZooKeeper's transaction logs once, and forwards new transactions to the server. Returns true if the server was told to take
+    /// over.
+    /// </summary>
     private bool Look()
     {
         var takesOver = Delays == 0 && ensemble.HasEnded(World.Now);

@@ -1,18 +1,23 @@
 namespace Quorate.Simulation;
 
-/// <summary>A transaction of ZooKeeper, as an entry for the model and as the bytes in a log.</summary>
+/// <summary>
+/// A ZooKeeper transaction in two forms: as an entry for the reference model, and serialized as in ZooKeeper's transaction log.
+/// </summary>
 internal sealed record ZooKeeperTransaction(CommittedEntry Entry, byte[] Bytes)
 {
     public Zxid Zxid => Entry.Zxid;
 }
 
-/// <summary>A simulated ZooKeeper's transactions. The reference model executes them, so they cannot inherit a kernel bug.</summary>
+/// <summary>
+/// Generates the random transaction history of a simulated ZooKeeper. The reference model executes the transactions, not the kernel, so
+/// that a kernel bug cannot affect the test data.
+/// </summary>
 internal sealed class ZooKeeperHistory
 {
-    /// <summary>The number of newest transactions that only some servers have logged.</summary>
+    /// <summary>How many transactions at the end of the history may be missing on a majority of ZooKeeper's servers.</summary>
     public const int Unacknowledged = 2;
 
-    /// <summary>The subtree of the transactions. Most workloads use it, too.</summary>
+    /// <summary>The root of the subtree that the generated transactions modify. Most client workloads use the same subtree.</summary>
     private const string Root = "/i0";
 
     private const long FirstTime = 1_600_000_000_000;
@@ -38,16 +43,18 @@ internal sealed class ZooKeeperHistory
 
     public IReadOnlyList<ZooKeeperTransaction> Transactions => _transactions;
 
-    /// <summary>The tree and the sessions after each transaction.</summary>
+    /// <summary>The reference model, which holds ZooKeeper's tree and sessions as of every zxid in the history.</summary>
     public ZnodeModel Model { get; } = new();
 
-    /// <summary>The owner of the orphans. Only the model has this session; no log and no snapshot does.</summary>
+    /// <summary>
+    /// The session that owns the orphaned ephemeral znodes. It exists only in the model: no ZooKeeper log or snapshot records its creation.
+    /// </summary>
     public SessionId UnknownSession { get; }
 
-    /// <summary>The timeout of all sessions. Their clients do not return.</summary>
+    /// <summary>The timeout of all generated sessions. No client ever reconnects to them, so they expire after the takeover.</summary>
     public static TimeSpan SessionTimeout => TimeSpan.FromSeconds(3);
 
-    /// <summary>Lets a model continue with the first zxid of an epoch.</summary>
+    /// <summary>Advances the given model's zxid to the start of the given epoch.</summary>
     public static void BeginEpoch(ZnodeModel model, Term epoch) =>
         model.Apply(new() { Index = default, Term = epoch, Kind = CommandKind.NoOp, Zxid = new(epoch, 0) });
 
@@ -141,7 +148,9 @@ internal sealed class ZooKeeperHistory
             Log(entry, OpCode.Error, record => record.Int((int)error));
     }
 
-    /// <summary>Writes the record of a request that has succeeded. It holds the versions that have resulted.</summary>
+    /// <summary>
+    /// Serializes the transaction body of a successful request. As in ZooKeeper, it holds the resulting versions, not the expected ones.
+    /// </summary>
     private void WriteRecord(JuteWriter record, Request request)
     {
         record.Buffer(Encoding.UTF8.GetBytes(request.Path));

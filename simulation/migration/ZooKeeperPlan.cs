@@ -1,9 +1,11 @@
 namespace Quorate.Simulation;
 
-/// <summary>The ZooKeeper ensemble that the members take over. What its transactions do follows from the seed.</summary>
+/// <summary>
+/// The parameters of the simulated ZooKeeper cluster that the members take over from. Its transactions are generated from the seed.
+/// </summary>
 internal sealed record ZooKeeperPlan
 {
-    /// <summary>The time at which all its servers end. Until then they log transactions at a steady rate.</summary>
+    /// <summary>The time at which all ZooKeeper servers stop. Until then they log transactions at a steady rate.</summary>
     public TimeSpan End { get; init; } = TimeSpan.FromSeconds(1);
 
     public int Transactions { get; init; } = 40;
@@ -11,25 +13,34 @@ internal sealed record ZooKeeperPlan
     /// <summary>The epoch of the first transaction.</summary>
     public int Epoch { get; init; } = 1;
 
-    /// <summary>The number of later epochs.</summary>
+    /// <summary>The number of leader elections in ZooKeeper's history, each of which starts a new epoch.</summary>
     public int Elections { get; init; }
 
     /// <summary>The maximum number of acknowledged transactions that a lagging minority server is missing.</summary>
     public int Lag { get; init; }
 
-    /// <summary>The number of ephemerals whose session ZooKeeper does not know. Bugs of ZooKeeper leave such znodes behind.</summary>
+    /// <summary>
+    /// The number of orphaned ephemeral znodes, whose session no longer exists. ZooKeeper bugs can leave such znodes behind.
+    /// </summary>
     public int Orphans { get; init; }
 
-    /// <summary>The number of servers, lowest ids first, whose state has diverged from all others, as ZooKeeper bugs can cause.</summary>
+    /// <summary>
+    /// The number of ZooKeeper servers whose state differs from that of every other server, as ZooKeeper bugs can cause. The servers with
+    /// the lowest ids are the ones that diverge.
+    /// </summary>
     public int Diverged { get; init; }
 
-    /// <summary>Whether the last voter's snapshot contains all transactions, even those that a majority lacks.</summary>
+    /// <summary>
+    /// Whether the ZooKeeper voter with the highest id has a snapshot of all transactions, including those that no majority has logged.
+    /// </summary>
     public bool IsOneAhead { get; init; }
 
-    /// <summary>Whether the servers have crashed once while they wrote a record, and have continued with a new log.</summary>
+    /// <summary>
+    /// Whether each ZooKeeper server crashed once while writing a log record, which leaves a torn record followed by a new log file.
+    /// </summary>
     public bool HasCrashes { get; init; }
 
-    /// <summary>Whether the members may begin with states that differ.</summary>
+    /// <summary>Whether the members may import different states from their ZooKeeper servers.</summary>
     public bool HasDifferences => Diverged > 0 || IsOneAhead;
 
     /// <summary>Whether the values are in range, with enough transactions for the elections, orphans and unacknowledged tail.</summary>

@@ -6,13 +6,13 @@ namespace Quorate.Simulation;
 /// <remarks>The newest log, and any log interrupted by a crash, ends with a torn record.</remarks>
 internal sealed class ZooKeeperServer
 {
-    /// <summary>The most transactions that are applied while a snapshot is written.</summary>
+    /// <summary>The maximum number of transactions that ZooKeeper applies while it writes a fuzzy snapshot.</summary>
     public const int FuzzyMax = 4;
 
     private const int LogPadding = 64;
 
     private readonly ZooKeeperHistory _history;
-    private readonly int _snapshotBegin, _snapshotEnd;   // as numbers of transactions
+    private readonly int _snapshotBegin, _snapshotEnd;   // transactions applied when the snapshot began, and when it was complete
     private readonly byte[] _emptySnapshot, _snapshot;
     private readonly int _tornBytes;
     private RandomStream _chance;
@@ -25,10 +25,10 @@ internal sealed class ZooKeeperServer
         _tornBytes = _chance.Below(1000);
     }
 
-    /// <summary>The number of transactions after which the server has crashed and begun a new log; 0 if it has not.</summary>
+    /// <summary>How many transactions the server had logged when it crashed and began a new log file, or 0 if it never crashed.</summary>
     public int CrashedAt { get; init; }
 
-    /// <summary>The number of transactions that the server has logged when it ends.</summary>
+    /// <summary>The number of transactions that this server has logged by the time ZooKeeper stops.</summary>
     public int Length { get; }
 
     public uint AcceptedEpoch { get; }
@@ -36,7 +36,9 @@ internal sealed class ZooKeeperServer
     /// <summary>The root znode's data in this server's snapshots. It is empty unless the server has diverged.</summary>
     public byte[] RootData { get; }
 
-    /// <summary>Returns the files at the time when the ensemble has logged a number of transactions.</summary>
+    /// <summary>
+    /// Returns this server's snapshot and log files as they are when the cluster has logged the given number of transactions.
+    /// </summary>
     /// <param name="logged">The number of transactions.</param>
     /// <param name="corrupt">The position of a transaction in the history, and the bytes that take the place of its record.</param>
     public SimZooKeeperFiles FilesAt(int logged, (int Position, byte[] Bytes)? corrupt = null)
@@ -59,10 +61,10 @@ internal sealed class ZooKeeperServer
         return files;
     }
 
-    /// <summary>Returns whether the transaction at a position of the history is the first one of a log.</summary>
+    /// <summary>Returns whether the transaction at the given index in the history is the first one in a log file.</summary>
     public bool BeginsLog(int position) => position == 0 || position == _snapshotBegin || position == CrashedAt;
 
-    /// <summary>Returns the record of the transaction at a position of the history.</summary>
+    /// <summary>Returns the log record, with checksum and framing, of the transaction at the given index in the history.</summary>
     public byte[] RecordAt(int position)
     {
         var transaction = _history.Transactions[position].Bytes;
@@ -73,13 +75,16 @@ internal sealed class ZooKeeperServer
         return writer.Arena.Written.ToArray();
     }
 
-    /// <summary>Returns the name of a snapshot that begins after a number of transactions.</summary>
+    /// <summary>Returns the file name of a snapshot that was started after <paramref name="count"/> transactions.</summary>
     public string SnapshotName(int count) => $"snapshot.{ZxidAfter(count).Value:x}";
 
-    /// <summary>Returns whether its snapshot, replayed up to a zxid, may still contain a part of a later transaction.</summary>
+    /// <summary>
+    /// Returns whether the given zxid falls within this server's fuzzy snapshot, so that replaying the log up to that zxid may still leave
+    /// effects of later transactions in the tree.
+    /// </summary>
     public bool IsFuzzyAt(Zxid zxid) => ZxidAfter(_snapshotBegin) <= zxid && zxid < ZxidAfter(_snapshotEnd);
 
-    /// <summary>Returns the zxid of the state after a number of transactions.</summary>
+    /// <summary>Returns the zxid after the first <paramref name="count"/> transactions of the history.</summary>
     public Zxid ZxidAfter(int count) => count == 0 ? Zxid.Zero : _history.Transactions[count - 1].Zxid;
 
     private byte[] TornRecordAt(int position)
@@ -88,7 +93,10 @@ internal sealed class ZooKeeperServer
         return record[..((_tornBytes + position) % record.Length)];
     }
 
-    /// <summary>Writes a snapshot while transactions are applied, as ZooKeeper does. Later znodes in it may be newer.</summary>
+    /// <summary>
+    /// Writes a fuzzy snapshot, as ZooKeeper does: transactions keep being applied during the write, so znodes later in the file may
+    /// reflect a newer state.
+    /// </summary>
     private byte[] WriteSnapshot(int begin, int end)
     {
         var writer = NewFile("ZKSN"u8, databaseId: -1);
@@ -99,7 +107,7 @@ internal sealed class ZooKeeperServer
             writer.Long(session.Value);
             writer.Int((int)ZooKeeperHistory.SessionTimeout.TotalMilliseconds);
         }
-        writer.Int(0);   // all znodes have the open ACL, which is not in the table
+        writer.Int(0);   // an empty ACL table: all znodes have the open ACL, which needs no entry
         var (paths, applied) = (new Stack<string>([""]), begin);
         while (paths.TryPop(out var path))
         {

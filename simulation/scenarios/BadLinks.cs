@@ -2,7 +2,9 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The world in which links lose packets or are congested. The leadership must move only if that helps.</summary>
+/// <summary>
+/// Generates random scenarios with lossy or congested links, to test that leadership moves only when that improves matters.
+/// </summary>
 internal static class BadLinks
 {
     /// <summary>The highest rate at which chrony slews a clock by default, in parts per million.</summary>
@@ -30,9 +32,10 @@ internal static class BadLinks
     }
 
     /// <summary>
-    /// In two of three scenarios, makes the first transfers from a leader with bad links fail. It must keep leading and retry.
+    /// In two of three scenarios, drops the leader's TimeoutNow messages, so that its first leadership transfers fail. The leader must then
+    /// keep leading and retry.
     /// </summary>
-    /// <remarks>The loss ends early enough for another attempt within the time that <see cref="LinkRule"/> allows.</remarks>
+    /// <remarks>The drops end early enough for another attempt within the time that <see cref="LinkRule"/> allows.</remarks>
     private static Scenario WithFailingHandovers(Scenario scenario)
     {
         var chance = scenario.Choice("swarm failing handover");
@@ -51,14 +54,20 @@ internal static class BadLinks
         Links = [new(1, 2, new() { Floor = TimeSpan.FromMilliseconds(30), Tail = TimeSpan.FromMilliseconds(3) })],
     };
 
-    /// <summary>A clock that is being corrected must neither look like a bad link nor hide one.</summary>
+    /// <summary>
+    /// Makes the leader's clock run fast or slow, as during an NTP correction. The resulting error in its latency measurements must neither
+    /// look like a bad link nor hide one.
+    /// </summary>
     private static Scenario WithSlewingLeader(Scenario scenario, string[] faults, ref RandomStream chance)
     {
         var slew = $"at 10s rate leader for 53s {Pick(ref chance, SlewRate, -SlewRate)}ppm";
         return Deployments.WithFaults(scenario, [slew, .. faults]) with { Drift = SlewRate, AssumedDrift = SlewRate };
     }
 
-    /// <summary>Impairs the member with the highest priority. Later, a member loses its measurements or its connections.</summary>
+    /// <summary>
+    /// Degrades the links of the member with the highest priority. A later restart, leadership transfer or partition then makes a member
+    /// lose its link measurements or connections, which could wrongly move the leadership back to the degraded member.
+    /// </summary>
     private static Scenario WithSickFavorite(Scenario scenario, ref RandomStream chance)
     {
         var temptation = Pick(

@@ -2,14 +2,18 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The part of the swarm that draws where and how an ensemble is operated: processors, zones, releases and backups.</summary>
+/// <summary>
+/// Randomizes how a scenario's cluster is deployed and operated: CPU speed, availability zones, rolling upgrades and restores.
+/// </summary>
 internal static class Deployments
 {
     /// <summary>Adds deployment variations to a scenario whose faults have already been drawn.</summary>
     public static Scenario Vary(Scenario scenario) =>
         HungDisks.Vary(WithUpgrade(WithTimeForHandshakes(WithZones(WithSlowProcessors(scenario)))));
 
-    /// <summary>Returns a world in which writers keep slow processors busy. The ensemble must keep its throughput and its leader.</summary>
+    /// <summary>
+    /// Returns a scenario in which writers keep slow CPUs busy. The cluster must sustain its throughput without a leader change.
+    /// </summary>
     public static Scenario BusyProcessors(Scenario plain) => ScenarioText.Parse($"""
         seed {plain.Seed}
         process slowdown=30
@@ -39,7 +43,8 @@ internal static class Deployments
         """);
 
     /// <summary>
-    /// Adds one restore or import amid the ordinary faults, or two in a quieter run, because they assume few intervening elections.
+    /// Adds cutovers (restores or imports): either one amid the usual random faults, or two without those faults. Consecutive cutovers
+    /// assume that few elections happen between them.
     /// </summary>
     public static Scenario WithCutovers(Scenario scenario)
     {
@@ -67,7 +72,8 @@ internal static class Deployments
     }
 
     /// <summary>
-    /// Sometimes slows the members' CPUs until one batch per server adds up to a sizable fraction of a heartbeat interval.
+    /// In one of five scenarios, slows the members' CPUs so much that the batch time, summed over all servers, is up to a fifth of the
+    /// heartbeat interval.
     /// </summary>
     private static Scenario WithSlowProcessors(Scenario scenario)
     {
@@ -77,10 +83,10 @@ internal static class Deployments
         return chance.Below(5) > 0 ? scenario : scenario with { Slowdown = (int)Math.Max(1, slowdown), BatchInputs = 256 };
     }
 
-    /// <summary>Returns the largest slowdown at which a member can keep the sessions of all clients alive.</summary>
+    /// <summary>Returns the largest CPU slowdown factor at which a member can still answer all clients' pings in time.</summary>
     /// <remarks>
-    /// A pong is due within a third of the session timeout. The ping waits for the present batch and for its own, each of which may answer
-    /// all clients, and new connections may take half of the processor.
+    /// A pong is due within a third of the session timeout. A ping waits for two batches, the one in progress and its own, each of which
+    /// may answer all clients. The second factor of two allows for new connections using half of the CPU.
     /// </remarks>
     private static long SlowdownThatPingsAllow(Scenario scenario)
     {
@@ -89,10 +95,12 @@ internal static class Deployments
         return timeout.Ticks / 3 / (2 * 2 * batch.Ticks);
     }
 
-    /// <summary>Shortens batches that are too slow for the leader to grant a session before the client tries the next member.</summary>
+    /// <summary>
+    /// Caps the scenario's batch time, so that a session handshake can complete before the client gives up and tries the next member.
+    /// </summary>
     /// <remarks>
-    /// A handshake is a commit: it travels from the client through the leader to a follower and back. It may wait for a running batch each
-    /// time it reaches a member, and the follower takes three more batches to make it durable.
+    /// A handshake must commit a log entry, so it takes four hops: from the client through the leader to a follower, and back. It may wait
+    /// for a running batch each time it reaches a member, and the follower takes three more batches to make the entry durable.
     /// </remarks>
     private static Scenario WithTimeForHandshakes(Scenario scenario)
     {
@@ -105,7 +113,10 @@ internal static class Deployments
         return scenario.BatchTime <= batchTimeMax ? scenario : scenario with { BatchTime = batchTimeMax };
     }
 
-    /// <summary>Spreads the computers over zones. Whole zones lose power, are cut off, or wait for their name server.</summary>
+    /// <summary>
+    /// In one of five scenarios, spreads the machines over availability zones, and adds zone-wide power failures, partitions and slow DNS
+    /// lookups.
+    /// </summary>
     private static Scenario WithZones(Scenario scenario)
     {
         var chance = scenario.Choice("swarm zones");
@@ -135,7 +146,8 @@ internal static class Deployments
     private static Scenario WithUpgrade(Scenario scenario)
     {
         var chance = scenario.Choice("swarm upgrade");
-        var newSpares = scenario.Choice("swarm new spares").Below(6) == 0 ? scenario.Spares : 0;   // they join with the newest release
+        // The number of spare servers that run the newest release from the start, and so are not downgraded initially.
+        var newSpares = scenario.Choice("swarm new spares").Below(6) == 0 ? scenario.Spares : 0;
         if (chance.Below(8) > 0 && newSpares == 0)
             return scenario;
         var faults = scenario.Ids.SkipLast(newSpares).Select(id => $"at 0s downgrade {id} for {During(scenario, ref chance)}ms").ToList();
@@ -153,7 +165,7 @@ internal static class Deployments
         return WithFaults(scenario, faults);
     }
 
-    /// <summary>Returns a time in the storm, in milliseconds.</summary>
+    /// <summary>Returns a random time within the scenario's storm phase, in milliseconds since the start of the run.</summary>
     public static int During(Scenario scenario, ref RandomStream chance) =>
         (int)scenario.WarmUp.TotalMilliseconds + chance.Below((int)scenario.Storm.TotalMilliseconds);
 

@@ -2,7 +2,9 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The swarm world for service discovery, in which callers and instances lose their connections to the cluster.</summary>
+/// <summary>
+/// Generates random service discovery scenarios, in which service instances and their callers lose their connections to the cluster.
+/// </summary>
 internal static class DiscoveryWorld
 {
     private const int StormSeconds = 16;
@@ -37,7 +39,8 @@ internal static class DiscoveryWorld
         }
         if (instances > 1 && chance.Below(2) == 0)
         {
-            // Cut one instance off from the cluster. Around its session's expiry, cut a caller off from all other instances.
+            // Cut one instance off from the cluster. At about the time its session expires, cut a caller off from all other instances, so
+            // that the only instance it can reach is the one that is leaving the registry.
             var (at, session) = (chance.Below(3000), (int)clients[0].SessionTimeout.TotalMilliseconds);
             var others = string.Join(',', Enumerable.Range(2, instances - 1).Select(static number => $"c{number}"));
             Add(at, $"cut c1 | {members}", session + 9000);

@@ -3,13 +3,15 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The ordinary world, with programs that use the .NET client and its recipes in place of most of its clients.</summary>
+/// <summary>
+/// Generates random scenarios with the usual faults, in which most clients are test programs that use the .NET client and its recipes.
+/// </summary>
 internal static class DotnetWorld
 {
     /// <summary>A limit on outstanding requests that is low enough for a program's concurrent tasks to hit.</summary>
     private const int FewRequests = 4;
 
-    /// <summary>The tasks that work on the same znodes, and the percentage of seeds that have them.</summary>
+    /// <summary>Groups of tasks that work on the same znodes, each with the percentage of scenarios that include it.</summary>
     private static readonly (DotnetTaskKind[] Tasks, int Percent)[] Subjects =
     [
         ([Calls, Calls, Watches, Watches], 50), ([Calls, Cache], 25), ([DotnetTaskKind.Lock, DotnetTaskKind.Lock], 40),
@@ -33,7 +35,8 @@ internal static class DotnetWorld
             clients[0] = clients[0] with { Tasks = [.. clients[0].Tasks, DotnetTaskKind.Evictor] };
         if (chance.Below(3) == 0)
             clients.Add(plain.Clients[0] with { Number = clients.Count + 1 });
-        // The code for lost replies runs only if a connection breaks in the short time that a request is in flight.
+        // Break client connections often, because the client's handling of lost replies is exercised only if a connection breaks while a
+        // request is in flight.
         var network = plain.Network with { ClientBreaks = Pick(ref chance, 0, 2000, 10_000, 30_000) };
         var budget = FaultBudget.Draw(plain);
         var scenario = WithTimeForRequests(DrawOrdinary(plain with { Clients = clients, Network = network }, budget));
@@ -51,7 +54,10 @@ internal static class DotnetWorld
         return chance.Below(4) == 0 ? plan with { MaxOutstandingRequests = FewRequests } : plan;
     }
 
-    /// <summary>Raises request timeouts that even a healthy cluster would miss. No call could then succeed.</summary>
+    /// <summary>
+    /// Raises any client request timeout that is too short for this scenario's network, disks and CPUs. With such a timeout, no call could
+    /// succeed even on a healthy cluster.
+    /// </summary>
     private static Scenario WithTimeForRequests(Scenario scenario)
     {
         const int Hops = 12, Batches = 24;

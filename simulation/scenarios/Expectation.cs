@@ -1,19 +1,19 @@
 namespace Quorate.Simulation;
 
-/// <summary>Events that are counted in a run, in addition to faults and answered requests.</summary>
+/// <summary>The events that a scenario's <c>expect</c> lines can count, in addition to faults and answered requests.</summary>
 internal enum RunEvent
 {
-    /// <summary>Terms with a leader.</summary>
+    /// <summary>Terms in which a leader was elected.</summary>
     Elections,
-    /// <summary>Elections won by another member than the previous one.</summary>
+    /// <summary>Elections won by a member other than the previous leader.</summary>
     LeaderChanges,
-    /// <summary>Terms with a leader that was elected after the warm-up. A new ensemble may need several elections.</summary>
+    /// <summary>Leader elections after the warm-up. This excludes the several elections that a new cluster may need at startup.</summary>
     LaterElections,
     /// <summary>Logs truncated because of a conflict with a new leader.</summary>
     Truncations,
     /// <summary>Durable snapshots, written or received.</summary>
     SnapshotsWritten,
-    /// <summary>Snapshots of another member that replaced a member's state.</summary>
+    /// <summary>Snapshots received from another member and installed.</summary>
     SnapshotsInstalled,
     /// <summary>Servers that stopped because of an error.</summary>
     Failures,
@@ -25,11 +25,11 @@ internal enum RunEvent
     SessionMoves,
     /// <summary>Sessions opened or resumed at a server that is not a member.</summary>
     JoinerSessions,
-    /// <summary>Connections served by a member without a leader.</summary>
+    /// <summary>Client connections served in read-only mode by a member that had no leader.</summary>
     ReadOnly,
     /// <summary>Requests whose reply never reached the client.</summary>
     LostReplies,
-    /// <summary>Entries received out of sequence: duplicates, or entries after a gap.</summary>
+    /// <summary>Log entries skipped because their sequence number was a duplicate or followed a gap.</summary>
     Repeats,
     /// <summary>Writes refused because their session had moved to another member.</summary>
     MovedWrites,
@@ -39,33 +39,39 @@ internal enum RunEvent
     CaughtUp,
     /// <summary>Locks acquired and elections won.</summary>
     Turns,
-    /// <summary>Locks and leaderships that ended because the holder reached its fence.</summary>
+    /// <summary>Locks and leaderships that ended because the holder reached its fence, the deadline for relying on its session.</summary>
     Fenced,
-    /// <summary>Overlaps of two naive leaders, or of two lease holders. Leases overlap only if clocks exceed the assumed drift.</summary>
+    /// <summary>
+    /// Cases in which two clients held the same lock or leadership simultaneously. This is expected of the deliberately unsafe
+    /// <c>NaiveJob</c>. Leases overlap only if clocks exceed the assumed drift.
+    /// </summary>
     Overlaps,
-    /// <summary>Actions accepted by a resource.</summary>
+    /// <summary>Actions of lock holders that a protected resource accepted.</summary>
     Acts,
-    /// <summary>Actions refused by a resource because it had seen a newer token.</summary>
+    /// <summary>Actions of lock holders that a protected resource rejected because it had seen a newer fencing token.</summary>
     Refusals,
     /// <summary>Guarded writes of lock holders that were applied.</summary>
     GuardedWrites,
     /// <summary>Guarded writes that had no effect because the lock was lost before they were applied.</summary>
     GuardRefusals,
-    /// <summary>Znodes of contenders deleted by another client.</summary>
+    /// <summary>Lock znodes deleted by a client other than their owner.</summary>
     Evictions,
-    /// <summary>Milliseconds in which the processor of the busiest member worked.</summary>
+    /// <summary>The CPU time of the busiest member, in milliseconds.</summary>
     Busy,
-    /// <summary>The <see cref="Load.Messages"/> of the storm.</summary>
+    /// <summary>Messages sent during the storm phase (<see cref="Load.Messages"/>).</summary>
     Messages,
-    /// <summary>The <see cref="Load.Bytes"/> of the storm.</summary>
+    /// <summary>Bytes sent during the storm phase (<see cref="Load.Bytes"/>).</summary>
     Bytes,
-    /// <summary>The <see cref="Load.Flushes"/> of the storm.</summary>
+    /// <summary>Disk flushes during the storm phase (<see cref="Load.Flushes"/>).</summary>
     Flushes,
-    /// <summary>The <see cref="Load.Work"/> of the storm.</summary>
+    /// <summary>The servers' metered work during the storm phase (<see cref="Load.Work"/>).</summary>
     Work,
 }
 
-/// <summary>How often an event must occur in a run. Otherwise a scenario that no longer triggers its fault would pass.</summary>
+/// <summary>
+/// An assertion on how often an event occurs in a run. It keeps a scenario from passing silently once it no longer triggers the situation
+/// that it tests.
+/// </summary>
 /// <param name="What">
 /// One of <see cref="Names"/>: an event, a class of fault or an answered request, as in elections, lostWrites, sync.
 /// </param>
@@ -79,7 +85,9 @@ internal sealed record Expectation(string What, long Least, long Most = long.Max
         .. Enum.GetValues<OpCode>().Select(ScenarioValueText.Name),
     ];
 
-    /// <summary>Returns the text used in scenarios: elections 2 (or more), elections 1..3, expirations none.</summary>
+    /// <summary>
+    /// Returns the expectation as it is written in a scenario file: "elections 2" (at least two), "elections 1..3" or "expirations none".
+    /// </summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{What} ") + (Least, Most) switch
     {
         (not 0, long.MaxValue) => Least.ToString(CultureInfo.InvariantCulture),
@@ -91,7 +99,7 @@ internal sealed record Expectation(string What, long Least, long Most = long.Max
 
     internal static Expectation Parse(string what, string count) => count.Split("..") switch
     {
-        // Any other single number is a minimum, but "0 or more" could never fail.
+        // "0" means exactly zero. Any other single number is a minimum, but "at least 0" could never fail.
         ["none" or "0"] => new(what, 0, 0),
         [var least] => new(what, ScenarioValueText.ParseNumber(least)),
         [var least, var most] => new(what, ScenarioValueText.ParseNumber(least), ScenarioValueText.ParseNumber(most)),

@@ -2,8 +2,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>The checkers of the .NET client's public API. They exist only in worlds that run that client.</summary>
 /// <remarks>
-/// They compare the program's view with the model, and with the frames of its connections, which the other checkers have compared with the
-/// model already. All paths are absolute server paths, not relative to a chroot.
+/// They compare what the API tells a test program with the reference model and with the frames on the program's connections. Other checkers
+/// have already validated those frames. All paths are absolute server paths, not relative to a chroot.
 /// </remarks>
 internal sealed class ApiCheckers
 {

@@ -3,8 +3,9 @@ using Kinds = Quorate.Simulation.Checking.WatchModel.Kinds;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the events that the .NET client delivers. A watch yields exactly the matching events that its session receives after the
-/// reply that set it, in order, and ends only with its session or on request. A cache shows a state that the tree had, and catches up.
+/// Checks the watches and caches of the .NET client. A watch must deliver, in order, exactly the matching events that its session receives
+/// after the watch is set, and may end only with its session or on request. A cache must show a state that the tree really had, and must
+/// eventually catch up.
 /// </summary>
 internal sealed class ApiEvents(World world) : ApiChecker(world)
 {
@@ -20,7 +21,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
     }
 
     /// <summary>Records a persistent watch that a call has returned, and checks the events that it has queued already.</summary>
-    /// <remarks>The queue may also hold events that precede the reply, if the session already had an identical watch.</remarks>
+    /// <remarks>If the session already had an identical watch, the queue may also hold events from before the addWatch reply.</remarks>
     public void Set(ApiWatch watch, List<ZnodeEvent> queued, bool mayOverflow)
     {
         Set(watch);
@@ -33,7 +34,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
         watch.HasGap = queued.Count < due.Count || (mayOverflow && queued.Count < received.Count);
     }
 
-    /// <summary>Checks the next event of a persistent watch.</summary>
+    /// <summary>Checks that a persistent watch delivered the next matching event that its session received.</summary>
     public void Delivered(ApiWatch watch, ZnodeEvent delivered)
     {
         var events = EventsOf(watch);
@@ -45,7 +46,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
         watch.Next = next + 1;
     }
 
-    /// <summary>Checks a persistent watch whose enumeration has ended.</summary>
+    /// <summary>Checks that the event stream of a persistent watch ended for a valid reason: removal, overflow or session expiry.</summary>
     /// <param name="watch">The watch.</param>
     /// <param name="problem">The exception that ended it, or null if it has completed.</param>
     public void Ended(ApiWatch watch, Exception? problem)
@@ -69,10 +70,10 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
     /// <summary>Records that a program asks to remove watches. Set <see cref="WatchRemoval.EndedAt"/> when the call has ended.</summary>
     public void Removing(WatchRemoval removal) => _removals.Add(removal);
 
-    /// <summary>Checks a session's watches while its program is idle.</summary>
+    /// <summary>Checks that the given session's watches have delivered all events received so far. The test program must be idle.</summary>
     public void CheckWatches(QuorateSession session) => _watches.RemoveAll(watch => watch.Session == session && CheckIsOver(watch));
 
-    /// <summary>Checks a snapshot of a cache that claims to be consistent. Returns the zxid of its state.</summary>
+    /// <summary>Checks that a cache snapshot that claims to be consistent equals the tree at some zxid, and returns that zxid.</summary>
     /// <param name="client">The number of the client.</param>
     /// <param name="snapshot">The snapshot.</param>
     /// <param name="from">The zxid of the previous snapshot.</param>
@@ -101,7 +102,10 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
             Report($"The cache of client {client} claims to be current, although its session is {state}.");
     }
 
-    /// <summary>Checks that a waiting enumeration has yielded the latest value. The program must be idle.</summary>
+    /// <summary>
+    /// Checks that an async enumeration that is waiting for the next change has already yielded the latest value. The test program must be
+    /// idle, so that no delivery is still in progress.
+    /// </summary>
     public void CheckYielded(int client, string what, bool isLatest)
     {
         if (!isLatest)
@@ -126,7 +130,10 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
 
     private static ZnodeEvent AsDelivered(ObservedEvent seen) => new(seen.What, seen.Path, seen.Zxid);
 
-    /// <summary>Returns whether an event arrived after a reply. Catch-up events after a reconnect precede all replies to calls.</summary>
+    /// <summary>
+    /// Returns whether the given watch event arrived after the given reply. The catch-up events that a new connection receives for missed
+    /// changes count as earlier than all of that connection's replies to API calls.
+    /// </summary>
     private static bool IsAfter(ObservedEvent seen, Operation reply) =>
         seen.Connection == reply.Connection ? seen.Zxid > reply.Answer!.Zxid : seen.Connection > reply.Connection;
 
@@ -139,7 +146,9 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
     private bool MayBeRemoved(ApiWatch watch) =>
         _removals.Exists(removal => removal.EndedAt >= watch.Call.At && watch.IsNamedBy(removal.Session, removal.Path, removal.Kinds));
 
-    /// <summary>Checks a watch. Returns whether it is a one-shot watch that has ended.</summary>
+    /// <summary>
+    /// Checks that the given watch has missed no event. Returns true if it is a completed one-shot watch, which needs no more checks.
+    /// </summary>
     private bool CheckIsOver(ApiWatch watch)
     {
         var events = EventsOf(watch);
@@ -161,7 +170,7 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
 
     private void CheckOneShot(ApiWatch watch, Task<ZnodeEvent> changed)
     {
-        // Equal calls may overlap, so it is not known which of these replies was the watch's own.
+        // Identical calls may overlap, so any of their replies may have set this watch. Accept the first event after any of them.
         var triggers = watch.Replies.ConvertAll(reply => Pending(watch).FirstOrDefault(seen => IsAfter(seen, reply)));
         if (changed.IsCompletedSuccessfully)
         {
@@ -206,11 +215,11 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
     }
 }
 
-/// <summary>A watch that the .NET client has given to its program.</summary>
-/// <param name="call">The call that has set it.</param>
-/// <param name="session">Its session.</param>
-/// <param name="kinds">Its kind.</param>
-/// <param name="replies">The replies that may have set it, oldest first.</param>
+/// <summary>The checker's record of a watch that the .NET client has returned to a test program.</summary>
+/// <param name="call">The API call that set the watch.</param>
+/// <param name="session">The session that owns the watch.</param>
+/// <param name="kinds">The kind of watch.</param>
+/// <param name="replies">The answered operations that may have set the watch, oldest first.</param>
 /// <param name="absolute">Adds the chroot to a path.</param>
 internal sealed class ApiWatch(ApiCall call, QuorateSession session, Kinds kinds, List<Operation> replies, Func<string, string> absolute)
 {
@@ -243,7 +252,7 @@ internal sealed class ApiWatch(ApiCall call, QuorateSession session, Kinds kinds
         _ => seen.Path == Path && seen.What != WatchEvent.NodeChildrenChanged,
     };
 
-    /// <summary>Returns whether a removal of watches includes this one.</summary>
+    /// <summary>Returns whether a removeWatches request with the given session, path and watch kinds applies to this watch.</summary>
     public bool IsNamedBy(SessionId id, string path, Kinds removed) => id == SessionId && path == Path && (removed & kinds) != 0;
 
     /// <inheritdoc/>

@@ -1,9 +1,10 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the leases that the .NET client grants. A lease's session owns its znode, its fencing token is that znode's czxid, and no
-/// earlier znode in the queue blocks it. Its cancellation token fires when it ends, and the reported reason is correct. An observer is told
-/// of the first candidate in the queue. A contender does not keep waiting when its turn has come.
+/// Checks the leases that the .NET client grants for locks and elections. A lease's session must own the lease's znode, the fencing token
+/// must be that znode's czxid, and no earlier znode in the queue may block it. When a lease ends, its cancellation token must fire with the
+/// correct reason. An election observer must report the first candidate in the queue as the leader. A contender must not keep waiting once
+/// nothing blocks it.
 /// </summary>
 /// <remarks>
 /// The data of a contender's znode is its <see cref="LockSharing"/>. <see cref="LockHistory"/> checks for overlapping holders.
@@ -20,26 +21,33 @@ internal sealed class ApiLeases : ApiChecker
             world.HistoryCheckers.Guarded.Watch(ApiPaths.GuardedBy(queue), isOrdered: true);
     }
 
-    /// <summary>Records that a program is about to delete a znode that is not its own.</summary>
+    /// <summary>Records that a test program is about to evict a contender by deleting its znode, so that the loss is expected.</summary>
     public void Evicting(string znode)
     {
         _evicted.Add(znode);
         World.LockHistory.Evicting(znode);
     }
 
-    /// <summary>Checks a lease that a call has returned. The lease may already have ended.</summary>
+    /// <summary>
+    /// Checks that the holder of a newly acquired lease created its znode, and is not blocked by earlier contenders. The lease may already
+    /// have ended.
+    /// </summary>
     public void Acquired(HeldLock held, SessionId session)
     {
         _grantedTokens.Add(held.Token);
         if (Model.Find(held.Znode, held.Token) is not { } own || own.Czxid != held.Token || own.Owner != session)
             Report($"{held} has a lease, but session {session} has not created {held.Znode} at that zxid.");
-        // No predecessor can be added later, so any that exists now also existed when the lease was granted.
+        // Checking the current tree is valid: new contenders join at the end of the queue, so any predecessor that exists now also existed
+        // when the lease was granted.
         var ahead = Blockers(held.Queue, held.Token, held.Sharing == LockSharing.Shared, Model.Zxid);
         if (ahead.Count >= held.Places)
             Report($"{held} has a lease, although it is behind {string.Join(" and ", ahead)}.");
     }
 
-    /// <summary>Checks that each waiter of a session with nothing in flight is blocked, as of the zxid that the session has seen.</summary>
+    /// <summary>
+    /// Checks for lost wake-ups: each contender of the given session that still waits for the lock must be blocked by earlier contenders at
+    /// zxid <paramref name="seen"/>. The session must have no requests in flight.
+    /// </summary>
     public void CheckWaiters(string queue, SessionId session, Zxid seen)
     {
         foreach (var (path, znode) in ChildrenOf(queue, seen))
@@ -57,10 +65,13 @@ internal sealed class ApiLeases : ApiChecker
             Report($"{call} gave up after {ScenarioValueText.Span(duration)}, before its timeout.");
     }
 
-    /// <summary>Reports that an election loop has returned normally. It may exit only with an exception.</summary>
+    /// <summary>Reports a violation because an election loop has returned normally. The loop may exit only with an exception.</summary>
     public void StoppedRunning(int client, string queue) => Report($"Client {client} no longer runs for {queue}, and was not told why.");
 
-    /// <summary>Checks a lease while its program is idle.</summary>
+    /// <summary>
+    /// Checks that an active lease still holds its lock, and that an ended lease has fired its cancellation token with the correct reason.
+    /// The test program must be idle.
+    /// </summary>
     /// <param name="held">The lock.</param>
     /// <param name="lease">The lease.</param>
     /// <param name="seen">The newest zxid in a reply to its session.</param>
@@ -84,28 +95,36 @@ internal sealed class ApiLeases : ApiChecker
             Report($"{held} is told that its session is over, but {held.Znode} exists.");
     }
 
-    /// <summary>Checks a lease that its program has begun to dispose of.</summary>
+    /// <summary>Checks that a lease stops allowing its holder to act as soon as the program begins to dispose of it.</summary>
     public void Released(HeldLock held, Lease lease)
     {
         if (lease.MayAct || !lease.CancellationToken.IsCancellationRequested)
             Report($"{held} was released, but is not told to stop.");
     }
 
-    /// <summary>Checks the leader that a majority has confirmed during a call.</summary>
+    /// <summary>
+    /// Checks the result of a majority-confirmed query for an election's leader: the candidate with the given fencing token must have been
+    /// first in the queue at some point during the call.
+    /// </summary>
     public void Confirmed(ApiCall call, Zxid? token)
     {
         if (FirstState(call.Committed, at => LeaderAt(at) == token) is null)
             Report($"{call} reported the leader {token?.ToString() ?? "none"}, but no state from zxid {call.Committed} on agrees.");
     }
 
-    /// <summary>Checks that an observer with no requests in flight shows the leader as of its session's last seen zxid.</summary>
+    /// <summary>
+    /// Checks that an election observer with no requests in flight reports the leader as of its session's last seen zxid.
+    /// </summary>
     public void CheckObserver(ApiCall call, Zxid? token, Zxid seen)
     {
         if (LeaderAt(seen) != token)
             Report($"{call} still shows the leader {token?.ToString() ?? "none"} at zxid {seen}, where the queue has another.");
     }
 
-    /// <summary>Checks that the recipes of a session with nothing in flight have left no znode behind.</summary>
+    /// <summary>
+    /// Checks that the given session has leaked no ephemeral znodes: it may own at most one for each recipe in use. The session must have
+    /// no requests in flight.
+    /// </summary>
     /// <param name="client">The number of the client.</param>
     /// <param name="session">The session.</param>
     /// <param name="inUse">The number of recipes that may have an ephemeral znode.</param>
@@ -125,7 +144,10 @@ internal sealed class ApiLeases : ApiChecker
 
     private static bool IsReader(Znode contender) => contender.Data is [(byte)LockSharing.Shared];
 
-    /// <summary>Returns the paths of the earlier znodes in a queue that count against a contender. Readers do not block a reader.</summary>
+    /// <summary>
+    /// Returns the paths of the earlier znodes in a lock queue that block the contender with the given fencing token. Readers do not block
+    /// other readers.
+    /// </summary>
     private List<string> Blockers(string queue, Zxid token, bool isReader, Zxid at) =>
         [.. ChildrenOf(queue, at).Where(it => it.Znode.Czxid < token && !(isReader && IsReader(it.Znode))).Select(static it => it.Path)];
 

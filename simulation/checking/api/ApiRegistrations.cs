@@ -1,16 +1,19 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the .NET client's registrations, groups and service views. A registration or update completes only after its data and
-/// status were written. Once a client has no requests in flight, its latest data is in a znode owned by its current session, unless another
-/// session's znode blocks it, and its lists match the tree. An instance drains before it deregisters.
+/// Checks the .NET client's service registrations, groups and service views. A registration or update may complete only after its data and
+/// status are written. Once a client has no requests in flight, its instance and member lists must match the tree, and its latest data must
+/// be in a znode of its current session, unless another session owns that path. A service instance must be marked as draining before it
+/// deregisters.
 /// </summary>
 internal sealed class ApiRegistrations(World world) : ApiChecker(world)
 {
     /// <summary>Returns an instance's endpoint and status, which are the fields that the test programs change.</summary>
     public static string Describe(ServiceInstance instance) => $"{instance.Endpoint.OriginalString} {instance.Status}";
 
-    /// <summary>Checks a call that has registered or updated a znode.</summary>
+    /// <summary>
+    /// Checks that a completed registration or update wrote the given content to a znode owned by one of the client's sessions.
+    /// </summary>
     /// <param name="call">The call.</param>
     /// <param name="path">The path of the znode.</param>
     /// <param name="content">The description of the instance, or the data of the group member.</param>
@@ -35,7 +38,10 @@ internal sealed class ApiRegistrations(World world) : ApiChecker(world)
             Report($"The registration {path} does nothing, but has '{ContentOf(path, znode)}' instead of '{content}' at zxid {seen}.");
     }
 
-    /// <summary>Checks the instances of a service or the members of a group, for a session that has nothing in flight.</summary>
+    /// <summary>
+    /// Checks that the service instances or group members that the client lists match the tree. The session must have no requests in
+    /// flight.
+    /// </summary>
     /// <param name="client">The number of the client.</param>
     /// <param name="parent">The znode of the service or group.</param>
     /// <param name="listed">The names and contents that the program is shown, ordered by name.</param>
@@ -49,7 +55,7 @@ internal sealed class ApiRegistrations(World world) : ApiChecker(world)
                 + $"At zxid {seen}, the tree has [{string.Join(", ", expected)}].");
     }
 
-    /// <summary>Checks that a view picked a ready instance, or any listed instance if none is ready.</summary>
+    /// <summary>Checks that a service view picked a ready instance, or any listed instance if none is ready.</summary>
     public void Picked(int client, ServiceInstance? picked, IReadOnlyList<ServiceInstance> listed)
     {
         var ready = listed.Where(static instance => instance.Status == ServiceStatus.Ready).ToList();

@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
-// Counters, queues and barriers. Their writes are counted by effect, such as "dequeue", because the program cannot see which requests a
-// recipe sends.
+// The checks of the counter, queue and barrier recipes. A test program cannot see which requests a recipe sends, so calls are matched with
+// log entries by the name of their effect, such as "dequeue".
 internal sealed partial class ApiResults
 {
     public const string Dequeue = "dequeue", Raise = "raise the barrier", Lift = "lift the barrier";
 
-    /// <summary>The items that a client has deleted, and not yet returned to its program.</summary>
+    /// <summary>The queue items whose znodes a client has deleted, but which no dequeue call has returned yet.</summary>
     private readonly HashSet<(int Client, string Item)> _taken = [];
 
     public static string Add(long difference) => $"add {difference} to the counter";
@@ -32,34 +32,41 @@ internal sealed partial class ApiResults
             Report($"{call} found no item, although one has been in the queue all the time.");
     }
 
-    /// <summary>Checks an item that a call has returned.</summary>
+    /// <summary>Checks that a dequeue call returned an item that this client deleted from the queue and has not returned before.</summary>
     public void Dequeued(ApiCall call, byte[] item)
     {
         if (!_taken.Remove((call.Client, Text(item))))
             Report($"{call} returned '{Text(item)}', which the client has not deleted, or has returned before.");
     }
 
-    /// <summary>Checks that a znode existed during a call, or that it did not.</summary>
+    /// <summary>
+    /// Checks that the given znode existed (or was absent, if <paramref name="exists"/> is false) at some point during the call.
+    /// </summary>
     public void Existed(ApiCall call, string path, bool exists) =>
         Require(call, $"{path} {(exists ? "existed" : "did not exist")}", at => Model.Find(path, at) is not null == exists);
 
-    /// <summary>Checks a party that has entered a double barrier.</summary>
+    /// <summary>Checks that a call to enter the double barrier returned only after all participants had arrived.</summary>
     public void Entered(ApiCall call, string party, int participants)
     {
         Require(call, $"{participants} parties had entered", at => Parties(at).Contains(party) && Parties(at).Count() >= participants);
         Require(call, "its round had begun", at => Parties(at).Contains(party) && RoundAt(at) is not null);
     }
 
-    /// <summary>Checks a party that has entered a double barrier, and has neither left nor lost its session.</summary>
+    /// <summary>
+    /// Checks that the given participant still has its znode in the double barrier, so that the others wait for it. The participant must
+    /// have entered, and must have neither left nor lost its session.
+    /// </summary>
     public void IsInside(ApiCall call, string party)
     {
         if (!Parties(Model.Zxid).Contains(party))
             Report($"{call} has succeeded, but the znode of {party} is gone, so the others do not wait for it.");
     }
 
-    /// <summary>Checks a party that has left a double barrier.</summary>
-    /// <param name="call">The call that left.</param>
-    /// <param name="party">The name of the party.</param>
+    /// <summary>
+    /// Checks that a call to leave the double barrier returned only after the participant's znode was gone and its round had ended.
+    /// </summary>
+    /// <param name="call">The call to leave the barrier.</param>
+    /// <param name="party">The name of the participant.</param>
     public void Left(ApiCall call, string party)
     {
         var round = RoundAt(call.Seen);
@@ -80,7 +87,9 @@ internal sealed partial class ApiResults
 
     private Zxid? RoundAt(Zxid at) => Model.Find(ApiPaths.DoubleBarrier + "/ready", at)?.Czxid;
 
-    /// <summary>Returns the name of the call that an entry carries out, or null if it belongs to none of these recipes.</summary>
+    /// <summary>
+    /// Returns the name of the counter, queue or barrier call that the given entry carries out, or null if there is none.
+    /// </summary>
     private string? RecipeEffectOf(CommittedEntry entry, int client) => (entry.Request, PathRules.Parent(entry.Request!.Path)) switch
     {
         ({ Path: ApiPaths.Counter }, _) => Add(CounterAt(entry.Zxid) - CounterAt(Before(entry))),

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the results and errors that the .NET client reports. A result is the reply to the call's request. A write that is
-/// reported as done is in the log once, and one that is reported as not executed never takes effect, not even later.
+/// Checks the results and errors that the .NET client reports. A result must match the server's reply. A write that is reported as
+/// successful must be in the log exactly once, and a write that is reported as not executed must never take effect, even later.
 /// </summary>
 /// <remarks>
 /// Calls and log entries are counted by client and name. Most names are unique, because they contain the written data. For calls that share
@@ -10,16 +10,18 @@ namespace Quorate.Simulation.Checking;
 /// </remarks>
 internal sealed partial class ApiResults(World world, ApiSessions sessions) : ApiChecker(world)
 {
-    /// <summary>How much later than its timeout a call may end. Timers are late, and a process runs one step at a time.</summary>
+    /// <summary>
+    /// How far a call may overrun its timeout, to allow for late timers and for other work queued in the client's process.
+    /// </summary>
     private static readonly TimeSpan LatenessMax = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<(int Client, string Name), Tally> _tallies = [];
     private int _lastNumber;
 
-    /// <summary>The calls of a client that have the same name.</summary>
+    /// <summary>Counts one client's calls that share a name, and the log entries that match them.</summary>
     private sealed class Tally
     {
-        /// <summary>The number of calls that have not been reported as having no effect.</summary>
+        /// <summary>The number of calls that may have taken effect: all calls, minus those that the API reported as not executed.</summary>
         public int Possible { get; set; }
 
         public int Confirmed { get; set; }
@@ -31,10 +33,10 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         public string LastDenial { get; set; } = "";
     }
 
-    /// <summary>Returns a positive number that no other call in the world gets.</summary>
+    /// <summary>Returns a positive number that is unique within the simulation run.</summary>
     public int NextNumber() => ++_lastNumber;
 
-    /// <summary>Returns the name of a request, with all its arguments.</summary>
+    /// <summary>Describes the given request with all its arguments. The text is the key that matches API calls with log entries.</summary>
     public static string NameOf(Request request) => request switch
     {
         Request.Create create => $"{create} '{Text(create.Data)}' flags {create.Flags} ttl {create.Ttl} acl {create.Acl}",
@@ -59,7 +61,9 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
     /// <summary>Returns the answered operations that match a call's request and were sent after the call began.</summary>
     public List<Operation> RepliesTo(ApiCall call) => [.. OperationsOf(call).Where(static operation => operation.Answer is not null)];
 
-    /// <summary>Checks the result of a call with a single request, or the error that it attributes to a server.</summary>
+    /// <summary>
+    /// Checks that the result or server error reported by a single-request call matches a reply that a server really sent.
+    /// </summary>
     public void Answered(ApiCall call, Answer reported)
     {
         var differences = RepliesTo(call).ConvertAll(reply => AnswerComparison.Difference(Sorted(reply.Answer!), reported));
@@ -71,7 +75,10 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         Ended(call, hadEffect: isOk);
     }
 
-    /// <summary>Checks a call whose result says whether it had its effect.</summary>
+    /// <summary>
+    /// Checks a completed call against the log: its write must be there if <paramref name="hadEffect"/> is true, and must never appear
+    /// otherwise.
+    /// </summary>
     public void Ended(ApiCall call, bool hadEffect)
     {
         if (!hadEffect)
@@ -86,7 +93,7 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
             Report($"{call} succeeded, but is not in the log.");
     }
 
-    /// <summary>Checks a call that has thrown an exception.</summary>
+    /// <summary>Checks that the exception thrown by a call is consistent with what happened to the call's request.</summary>
     /// <param name="call">The call.</param>
     /// <param name="problem">The exception.</param>
     /// <param name="absolute">Adds the chroot to a path.</param>
@@ -119,14 +126,19 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         }
     }
 
-    /// <summary>Checks the duration of a call with a single request, by the clock of a program that was not paused.</summary>
+    /// <summary>
+    /// Checks that a single-request call ended within its timeout. The duration is measured by the program's clock, and the program must
+    /// not have been paused during the call.
+    /// </summary>
     public void CheckDuration(ApiCall call, TimeSpan duration, TimeSpan timeout)
     {
         if (duration > timeout + LatenessMax)
             Report($"{call} took {ScenarioValueText.Span(duration)}, although its timeout is {ScenarioValueText.Span(timeout)}.");
     }
 
-    /// <summary>Checks writes that a program has made in one step on one session. They take effect in order, and without a gap.</summary>
+    /// <summary>
+    /// Checks that writes pipelined on one session took effect in call order, and that none took effect unless all earlier ones did.
+    /// </summary>
     public void CheckPipeline(IReadOnlyList<ApiCall> calls)
     {
         var zxids = calls.Select(call => TallyOf(call.Client, call.Name).LastEntry?.Zxid).ToList();
@@ -145,7 +157,9 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         })],
     };
 
-    /// <summary>Returns the results of a lease's transaction as the server has sent them: with that of the guard first.</summary>
+    /// <summary>
+    /// Prepends the guard's result, which the API hides, to the results of a lease's transaction, so that they match the server's reply.
+    /// </summary>
     public static IReadOnlyList<TransactionResult> WithGuard(ErrorCode guard, IReadOnlyList<TransactionResult> results) =>
         [new(guard, Path: null, Stat: null), .. results];
 
@@ -178,7 +192,9 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
         Answered(call, AnswerOf(results, absolute));
     }
 
-    /// <summary>Returns a reply with its names in order, as the comparison needs them.</summary>
+    /// <summary>
+    /// Returns a copy of the given reply with its name lists (such as children) sorted, as <c>AnswerComparison</c> requires.
+    /// </summary>
     private static Answer Sorted(Answer reply) => reply with
     {
         Names = reply.Names?.Order(StringComparer.Ordinal).ToList(),

@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the session state that the .NET client reports. A session is connected exactly while a server has granted it on an open
-/// connection. It has expired only if the log says so, and is closed only by its program. The last event agrees with the state.
+/// Checks the session state that the .NET client reports. The state must be Connected exactly while a server has granted the session on an
+/// open connection, Expired only if the log has ended the session, and Closed only if the program closed it. The last state-change event
+/// must match the current state.
 /// </summary>
 internal sealed class ApiSessions(World world) : ApiChecker(world)
 {
@@ -26,10 +27,15 @@ internal sealed class ApiSessions(World world) : ApiChecker(world)
 
     public bool IsOpen(SessionId session) => Model.FindSession(session, Model.Zxid) is not null;
 
-    /// <summary>Maps a client number in the history, where each session has its own, to the client's number in the scenario.</summary>
+    /// <summary>
+    /// Maps a client number in the history to the client's number in the scenario. They differ because the history records each session of
+    /// a client under a separate number.
+    /// </summary>
     public int ClientOf(int numberInHistory) => (numberInHistory - 1) % World.Scenario.Clients.Count + 1;
 
-    /// <summary>Checks the state of a session after a step of its program.</summary>
+    /// <summary>
+    /// Checks that the state that the given session reports agrees with the wire and the log. Called after a step of the test program.
+    /// </summary>
     /// <param name="session">The session.</param>
     /// <param name="isClosing">Whether the program has begun to dispose of its connection.</param>
     public void CheckState(QuorateSession session, bool isClosing)
@@ -106,13 +112,13 @@ internal sealed class WireSession(int client)
 {
     public int Client => client;
 
-    /// <summary>The session timeout of the open connection; null without one.</summary>
+    /// <summary>The session timeout negotiated on the current connection, or null if the session is not connected.</summary>
     public TimeSpan? GrantedTimeout { get; set; }
 
     /// <summary>Whether a server has reported that the session has expired.</summary>
     public bool IsRejected { get; set; }
 
-    /// <summary>The newest zxid in a reply.</summary>
+    /// <summary>The newest zxid in any reply to this session.</summary>
     public Zxid Seen { get; set; }
 
     /// <summary>The number of requests in flight, without pings.</summary>

@@ -1,11 +1,11 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The checker of memory limits. Inboxes, unsent data between members and undelivered data of hosts must stay bounded.</summary>
+/// <summary>Checks that each member's inbox, pending disk requests and undelivered client data stay within their limits.</summary>
 internal sealed class BoundedMemory(World world) : Checker
 {
     /// <summary>
-    /// Returns the limit on a server's pending disk requests: a few for each kind of file and for the chunks of a snapshot, and three for
-    /// each record in the ring, since a single record can fill a segment of the journal.
+    /// Returns the limit on a server's pending disk requests: a fixed allowance for snapshot chunks and the various files, plus three for
+    /// each record that fits in the in-memory log, since a single record can fill a whole journal segment.
     /// </summary>
     private static long DiskRequestsMax(MemberComputer member) =>
         1024 + 3 * Math.Min(member.Limits.LogRingEntries, member.Limits.LogRingBytes / Math.Max(128, member.Settings.SegmentBytes - 4096));
@@ -14,7 +14,7 @@ internal sealed class BoundedMemory(World world) : Checker
     public override void Inspect(TrueTime now)
     {
         var limits = world.Scenario.Limits;
-        // A paused member receives all unsent data of its peers and all unanswered requests of its clients.
+        // In the worst case, the inbox of a paused member holds everything that its peers and clients may have in flight to it.
         var inbox = (long)world.Scenario.Network.Capacity * world.Members.Length
             + world.Actors.Count * (long)(limits.RequestBytesPerConnection + limits.FrameBytes) + limits.SnapshotBytesInFlight;
         foreach (var member in world.Members)

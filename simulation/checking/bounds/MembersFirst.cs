@@ -12,7 +12,9 @@ internal struct MembersFirst
 
     public void FrameArrived() => _waitingFrames++;
 
-    /// <summary>Records a dequeued input. Returns false if dequeuing it violates the rule.</summary>
+    /// <summary>
+    /// Records a dequeued input. Returns false if it is the second client frame in a row to overtake a waiting peer frame.
+    /// </summary>
     public bool MayTake(InputKind kind)
     {
         if (kind == InputKind.PeerFrame)

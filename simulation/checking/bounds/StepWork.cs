@@ -1,12 +1,13 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The work of a step, or of the end of a batch, compared with the state of the server and the size of its input and its replies. Each
-/// item and each byte may be touched a fixed number of times. Nested loops over them exceed this limit long before they become slow.
+/// Checks that the work of one step, or of the end of a batch, is linear in the size of the server's state, input and replies. Each item
+/// and each byte may be touched a fixed number of times, so a quadratic loop exceeds the limit long before it becomes slow.
 /// </summary>
 /// <param name="server">The server before the step.</param>
 /// <param name="inputBytes">
-/// The bytes of the input. They count as well, since a server that reads its journal does not keep the entries that it has applied.
+/// The size of the step's input. It counts in addition to the state, because a server that replays its journal does not keep the entries
+/// that it has applied.
 /// </param>
 internal readonly struct StepWork(Server server, int inputBytes)
 {
@@ -20,10 +21,11 @@ internal readonly struct StepWork(Server server, int inputBytes)
     /// </summary>
     public long Done => Math.Max(0, server.Work - _work);
 
-    /// <summary>Returns what is wrong with the step that began when this value was created, or null.</summary>
+    /// <summary>Returns a violation message if the server has done too much work since this value was created, or null otherwise.</summary>
     public string? Check()
     {
-        // Entries, proposals and sessions have a bound of their own, so that a large tree does not hide a nested loop over them.
+        // Visits to entries, proposals and sessions are bounded separately. With a large tree, the byte limit below is so high that it
+        // would miss a quadratic loop over these items.
         var visits = server.Items.Visits - _items.Visits;
         var items = Math.Max(_items.Count, server.Items.Count) + inputBytes / WorkMeter.ItemBytes;
         if (visits > VisitsAnyway + TouchesEach * items)

@@ -1,14 +1,14 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of Raft's commit rule: a leader counts replicas only for entries of its own term, and earlier entries are committed with
-/// them (thesis §3.6.2). An older entry on a majority can still be replaced by a leader with a newer entry that only one member has
-/// (figure 3.7 there).
+/// Checks Raft's commit rule: a leader counts replicas only for entries of its own term, and earlier entries are committed with them
+/// (thesis §3.6.2). An entry of an older term can still be overwritten by a later leader, even if a majority stores it (thesis figure 3.7).
 /// </summary>
-/// <remarks>An actual loss would need three leaders that fail at the right moments. So the rule itself is checked.</remarks>
+/// <remarks>Breaking the rule loses data only if three leaders fail at the right moments, so the rule is checked directly.</remarks>
 internal sealed class CommitRule : Checker
 {
-    private readonly Dictionary<ServerId, (Term Led, LogIndex Index, Term Term)> _leaders = [];   // with the last entry that each commits
+    // For each current leader: the term that it leads, and the index and term of the last entry that it has committed.
+    private readonly Dictionary<ServerId, (Term Led, LogIndex Index, Term Term)> _leaders = [];
 
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader)
@@ -29,7 +29,10 @@ internal sealed class CommitRule : Checker
             _leaders[member] = (last.Led, index, term);
     }
 
-    /// <summary>Checks the last committed entry. Several can be committed at once, and all are known before the first is applied.</summary>
+    /// <summary>
+    /// Checks that a leader's last committed entry is of its own term. The check waits until an entry is applied, because entries that
+    /// commit together are reported one by one, and all of them are reported before the first is applied.
+    /// </summary>
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
         if (_leaders.TryGetValue(member, out var last) && last.Term < last.Led)

@@ -1,11 +1,11 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Checks that a ping or a sync is confirmed only if a majority has shown its term after the request was sent.</summary>
+/// <summary>Checks that a ping or a sync succeeds only if a majority has confirmed the leader's term after the request was sent.</summary>
 /// <remarks>
-/// A later leader needs a vote from each majority, so it cannot have been elected before the request. A majority shows its term by
-/// responses to a leader. Or it consists of the leader and the client's own member, which shows its term in a touch report. The reports of
-/// other members prove nothing for the request. A reply does not tell which membership has confirmed it. So every membership counts that a
-/// leader has used in the meantime.
+/// Any two majorities overlap, so this proves that no later leader was elected before the request. A majority confirms the term by
+/// responding to the leader. Alternatively, the majority consists of just the leader and the client's own member, whose touch report
+/// carries its term. Touch reports of other members prove nothing for this request. A reply does not say under which membership it was
+/// confirmed, so the checker accepts any membership that a leader has used since the request.
 /// </remarks>
 internal sealed class ConfirmationRule(HistoryCheckerSettings rules) : HistoryChecker
 {

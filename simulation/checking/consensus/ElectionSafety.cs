@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of election safety: a term has at most one leader, and no member returns to an older term. After a restart, this applies to
-/// terms in which the member has led.
+/// Checks election safety: a term has at most one leader, and no running member returns to an older term. A restarted member may return to
+/// an older term, but not to one before the last term in which it was leader.
 /// </summary>
 /// <remarks>A member that crashes before storing a new term has not acted in it, and may forget it. A leader has stored its term.</remarks>
 internal sealed class ElectionSafety : Checker

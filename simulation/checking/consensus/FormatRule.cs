@@ -1,19 +1,19 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of format upgrades. A cluster adopts the newest format only at bootstrap or on a member that was asked to commit the
-/// upgrade, and only after every member has run the newest release. The previous release never uses that format. A member writes its
-/// journal in the newest format only once its superblock prevents the previous release from starting.
+/// Checks format upgrades. A cluster adopts the newest format only after every member has run the newest release, and only at bootstrap or
+/// on a member that an operator asked to commit the upgrade. The previous release never uses the newest format. A member writes its journal
+/// in the newest format only once its superblock prevents the previous release from starting.
 /// </summary>
 internal sealed class FormatRule(World world) : MemberChecker
 {
     private readonly (bool HasRunNewest, bool KeepsPreviousOut)[] _members = new (bool, bool)[world.Scenario.Servers];
     private bool _isFounded;
 
-    /// <summary>The members that an operator has asked to commit the upgrade.</summary>
+    /// <summary>The members that an operator has asked to commit the format upgrade.</summary>
     public HashSet<ServerId> AskedToCommit { get; } = [];
 
-    /// <summary>Whether a member has used the newest version. The previous release cannot work with it any more.</summary>
+    /// <summary>Whether any member has used the newest format version, which the previous release cannot read.</summary>
     public bool IsUpgraded { get; private set; } = world.Scenario.ZooKeeper is not null;
 
     /// <summary>

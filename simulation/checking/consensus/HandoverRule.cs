@@ -1,19 +1,21 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of members that cannot apply entries (kernel/docs/design/consensus.md#leaders-that-cannot-apply). A leader hands over to a
-/// healthy majority when it has applied nothing for a long time, although committed entries wait and its snapshot makes no progress. A
-/// member whose snapshot has blocked it for two election timeouts starts no election until it applies again.
+/// Checks that members that cannot apply entries give up leadership (kernel/docs/design/consensus.md#leaders-that-cannot-apply). A leader
+/// with a healthy majority of followers must hand over if committed entries have long waited to be applied and its snapshot makes no
+/// progress. A member whose snapshot has kept it from applying for two election timeouts must start no election until it applies again.
 /// </summary>
 internal sealed class HandoverRule(World world) : MemberChecker
 {
     /// <param name="Committed">The last entry that the member knows to be committed.</param>
-    /// <param name="Since">The end of the first batch without progress while a committed entry waits; null if none waits.</param>
-    /// <param name="IsUnfit">Whether the member has had the time to notice that it cannot apply.</param>
+    /// <param name="Since">
+    /// When a batch first ended with committed entries unapplied and no progress since; null if there is no stall.
+    /// </param>
+    /// <param name="IsUnfit">Whether the member has been stalled long enough to notice it, and so must not start an election.</param>
     private record struct Stall(LogIndex Committed = default, TrueTime? Since = null, bool IsUnfit = false);
 
     private readonly Stall[] _stalls = new Stall[world.Scenario.Servers];
-    private TrueTime _obstructedAt;   // when a role last changed, or the leader could not hand over
+    private TrueTime _obstructedAt;   // the last time that a member changed its role, or that a handover was impossible
 
     /// <summary>Resets the stall timer when a snapshot disk request completes, because that counts as progress.</summary>
     public override void Reads(MemberComputer member, in Input input)
@@ -22,7 +24,7 @@ internal sealed class HandoverRule(World world) : MemberChecker
             _stalls[member.Node].Since = null;
     }
 
-    /// <summary>Records that a member has ended a batch.</summary>
+    /// <summary>Tracks how long the member has had committed entries that it has not applied.</summary>
     public override void BatchEnded(MemberComputer member)
     {
         ref var stall = ref _stalls[member.Node];
@@ -74,7 +76,10 @@ internal sealed class HandoverRule(World world) : MemberChecker
             Report($"Since {since} member {leader.Id} has led a healthy majority, but has applied none of its committed entries.");
     }
 
-    /// <summary>Returns whether the healthy followers of a leader are a majority without it. A failpoint can delay any member.</summary>
+    /// <summary>
+    /// Returns whether the given leader's healthy followers form a majority without it, so that a handover can be expected. Returns false
+    /// while any failpoint is enabled, because a failpoint can delay any member.
+    /// </summary>
     private bool CouldHandOver(MemberComputer leader)
     {
         if (world.Scenario.ChangesMembers || world.Members.Any(static member => member.Switches.IsAnyEnabled))

@@ -1,10 +1,11 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of handovers from members with bad links (kernel/docs/design/consensus.md#degraded-links). A sick leader hands over to a
-/// healthy majority, a leader with healthy links does not, and no handover by priority or round trip goes to a sick member.
+/// Checks leadership handovers under degraded network links (kernel/docs/design/consensus.md#degraded-links). A leader with degraded links
+/// must hand over if the other voters are healthy, and a leader with healthy links must not. A handover for priority or round-trip time
+/// must not go to a member with degraded links.
 /// </summary>
-/// <remarks>A member is sick while a fault clearly slows all its links to voters. Times are in election timeouts.</remarks>
+/// <remarks>A member is called sick while a fault clearly slows all its links to voters. Durations are in election timeouts.</remarks>
 internal sealed class LinkRule(World world) : MemberChecker
 {
     private const int BaselineTimeouts = 10, DetectionTimeouts = 70, MemoryTimeouts = 140, BackoffTimeouts = 100;
@@ -13,7 +14,8 @@ internal sealed class LinkRule(World world) : MemberChecker
     private readonly TrueTime?[] _sickSince = new TrueTime?[world.Scenario.Servers];
     private readonly TrueTime?[] _firstHandoverAt = new TrueTime?[world.Scenario.Servers];
     private readonly TrueTime?[,] _disturbedAt = new TrueTime?[world.Scenario.Servers, world.Scenario.Servers];
-    private readonly int[,] _clearProbes = new int[world.Scenario.Servers, world.Scenario.Servers];   // since the sender started
+    // For each sender and receiver: the number of link probes sent over a fault-free link since the sender last started.
+    private readonly int[,] _clearProbes = new int[world.Scenario.Servers, world.Scenario.Servers];
     private TrueTime _obstructedAt;
     private long _bytesBefore;
 

@@ -8,7 +8,7 @@ internal sealed class LogAgreement : Checker
 {
     private readonly Dictionary<ServerId, LogIndex> _reached = [];
     private readonly Dictionary<LogIndex, (Term Term, ulong Chain, ServerId First)> _committed = [];
-    private bool _hasOwnEntry;   // whether any committed entry was not imported from ZooKeeper
+    private bool _hasOwnEntry;   // whether an entry has been committed that was not imported from ZooKeeper
 
     /// <summary>The last index known to be committed on any member.</summary>
     public LogIndex Last { get; private set; }
@@ -49,7 +49,7 @@ internal sealed class LogAgreement : Checker
         _reached[member] = index;
     }
 
-    /// <summary>Resets the position of a member, since a restarted process commits again from what it has recovered.</summary>
+    /// <summary>Forgets the member's commit index, because a restarted member reports its recovered entries as committed again.</summary>
     public override void Started(ServerId member) => _reached.Remove(member);
 
     /// <inheritdoc/>

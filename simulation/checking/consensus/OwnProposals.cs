@@ -1,10 +1,10 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of members' own proposals, which open and attach sessions. Each takes effect once and in sequence order, even if the log
-/// contains duplicates (kernel/docs/design/proposals.md#member-proposals).
+/// Checks the proposals that members make themselves, to create and attach sessions. Each must take effect once and in sequence order, even
+/// if the log contains duplicates (kernel/docs/design/proposals.md#member-proposals).
 /// </summary>
-/// <remarks>If a session is opened twice, no client can notice it. Only the log shows it.</remarks>
+/// <remarks>The checker inspects the log, because no client would notice a session being created twice.</remarks>
 internal sealed class OwnProposals : Checker
 {
     private readonly Dictionary<(ServerId Member, Incarnation Life), List<ulong>> _tickets = [];
@@ -17,7 +17,7 @@ internal sealed class OwnProposals : Checker
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
         if (entry.Index <= _reached)
-            return;   // the entries were already checked on another member
+            return;   // this entry was already checked when another member applied it
         _reached = entry.Index;
         if (entry.Command.Kind is not (CommandKind.CreateSession or CommandKind.Attach))
             return;

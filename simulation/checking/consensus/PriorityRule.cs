@@ -1,16 +1,16 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of hand-overs by priority (kernel/docs/design/consensus.md#priorities). The successor must have a higher priority, and a
-/// leader waits for the stabilization time after its election, and between two attempts with the same successor. So the leadership does not
-/// flap. No hand-over undoes an operator's leadership transfer.
+/// Checks leadership handovers by priority (kernel/docs/design/consensus.md#priorities). The successor must have a higher priority. To
+/// prevent flapping, a leader must wait for the stabilization time after its election, and again between two attempts with the same
+/// successor. A handover must not undo an operator's recent leadership transfer.
 /// </summary>
 internal sealed class PriorityRule(World world) : MemberChecker
 {
     private static readonly TimeSpan MoveHold = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<ServerId, (Term Term, Instant Until)> _moves = [];
-    // When the stabilization time began. An entry without a successor applies to all successors.
+    // When each leader began the stabilization wait that precedes a handover. A key with the default successor applies to all successors.
     private readonly Dictionary<(ServerId Leader, ServerId Successor), Instant> _stableFrom = [];
 
     /// <inheritdoc/>

@@ -3,11 +3,10 @@ using Quorate.Kernel.Members;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of majorities. A member votes once in a term, for a log that is up to date. A leader has the votes of a majority, and
-/// commits only what a majority has acknowledged. A joint membership needs both of its majorities.
-/// A joint membership begins only if both majorities have responded since the reconfig reached the leader, and ends only after its commit.
-/// The membership in force is the last in the member's log. The only voter votes for no other member
-/// (kernel/docs/design/consensus.md#the-only-voter).
+/// Checks the quorum rules of Raft. A member votes once per term, and only for a candidate whose log is up to date. A leader has the votes
+/// of a majority, and commits only entries that a majority has acknowledged. A joint membership needs both of its majorities. It begins
+/// only if both have responded since the reconfig reached the leader, and ends only after it is committed. A member uses the last
+/// membership in its log. A cluster's sole voter votes for no other member (kernel/docs/design/consensus.md#the-only-voter).
 /// </summary>
 /// <remarks>
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
@@ -37,7 +36,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
     public bool IsMajorityWith(Server leader, ulong diskId) =>
         HasMajorities(leader.Membership, disk => disk == leader.Identity.DiskId || disk == diskId);
 
-    /// <summary>Returns whether a member has sent the vote that it has cast in its present term.</summary>
+    /// <summary>Returns whether the member's vote in its current term has already gone out in a message.</summary>
     public bool HasSentVote(Raft raft) => _votes.TryGetValue((raft.Identity.DiskId, raft.Term), out var vote) && vote == raft.VotedFor;
 
     /// <summary>Tracks which membership each leader uses, and when it stops using it.</summary>
@@ -51,7 +50,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
         _leaderships[member.Node] = membership is null ? null : new(member.Server!.Identity.DiskId, membership);
     }
 
-    /// <summary>Records a message to another member.</summary>
+    /// <summary>Records and checks the votes and acknowledgements that a member sends, and checks the membership that it uses.</summary>
     public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         if (_hasNewLog[member.Id.Value])
@@ -132,15 +131,16 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
 
     private void Voted(MemberComputer member, (ulong DiskId, Term Term) key, ServerId candidate)
     {
-        // Votes are not checked after corruption, which can destroy the vote.
+        // A member with a corrupt disk may have lost the record of its first vote, so a second vote is not reported.
         if (_votes.TryGetValue(key, out var first) && first != candidate && !member.Disk.MayHaveLostData)
             Report($"Member {member.Id} votes for members {first} and {candidate} in term {key.Term}.");
         _votes[key] = candidate;
     }
 
     /// <summary>
-    /// Compares the logs of a voter and a candidate. The voter's log may have grown while its vote was flushed: by entries of the new
-    /// leader, by a repair, or by a snapshot that it had received before. It has acknowledged none of these in an older term.
+    /// Checks that the candidate's log is at least as up to date as the voter's. The check allows for the voter's log growing while the
+    /// vote was being flushed, through entries of the new leader, a repair, or a snapshot received earlier. Such growth is safe, because
+    /// the voter has acknowledged none of it in an older term.
     /// </summary>
     private void CheckLogs(MemberComputer voter, ServerId candidate, VoteRequest request)
     {
@@ -157,7 +157,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
         var raft = member.Server!.Raft;
         var applied = member.Server.Machine.MembershipIn(raft.Identity.Ensemble);
         var last = applied.IsEmpty ? raft.AppliedMembership : Membership.Decode(applied);
-        var from = raft.Applied > raft.Log.Base ? raft.Applied : raft.Log.Base;   // a restored member has a state before consensus begins
+        // The applied index and the log's base can be in either order: a restored member already has a state before Raft starts.
+        var from = raft.Applied > raft.Log.Base ? raft.Applied : raft.Log.Base;
         for (var index = from.Next; index <= raft.Log.Last; index = index.Next)
             last = Reconfigurer.MembershipIn(raft.Log[index].Body) ?? last;
         if (!last.Equals(raft.Membership))
@@ -173,7 +174,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
             && !HaveResponded(new(server.Identity.DiskId, server.Membership), since))
             Report($"Member {leader.Id} begins the change to {server.Membership}, but no majority has responded since {since}.");
         var (raft, changes) = (server.Raft, 0);
-        // Reading the log counts as work of the server, so the same log is not read again for each frame.
+        // Skip the scan if the log is unchanged. Reading the log is metered as server work, so it must not be repeated for every frame.
         if (!raft.IsEstablishedLeader || _checkedEnds[leader.Node] == raft.Log.LastPosition)
             return;
         _checkedEnds[leader.Node] = raft.Log.LastPosition;
@@ -196,7 +197,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
         voters.Count(voter => agrees(DiskIdOf(voter))) > voters.Count / 2;
 
     /// <summary>
-    /// Returns the disk id that may count for a voter. After a takeover the membership initially has a wildcard in place of the id.
+    /// Returns the id of the disk whose votes and acknowledgements count for the given voter. After a takeover from ZooKeeper, the
+    /// membership initially holds a wildcard instead, which stands for the disk that the member had at the takeover.
     /// </summary>
     private ulong DiskIdOf(Member voter) =>
         voter.DiskId == Member.AnyDiskId ? world.Members[world.NodeOf(voter.Id)].TakeoverDiskId : voter.DiskId;

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of replies to reconfigs. The reply comes only when the joint membership has ended, so the operator may then stop the removed
-/// servers.
+/// Checks that a reconfig is acknowledged only after the joint membership has ended, so that the operator can safely stop the removed
+/// servers as soon as the reply arrives.
 /// </summary>
 internal sealed class ReconfigReply(CommittedHistory history) : CommittedHistoryChecker(history)
 {

@@ -3,10 +3,14 @@ using Quorate.Kernel.Frontend;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// Checks that a leader confirms a touch report only if a majority has responded since the leader read the report, or if the report is of
-/// the leader's term and its sender and the leader are a majority (kernel/docs/design.md#confirmed-pongs).
+/// Checks that a leader confirms a touch report only with proof that it is still the leader (kernel/docs/design.md#confirmed-pongs). Either
+/// a majority has responded since the leader read the report, or the report carries the leader's term, and its sender and the leader
+/// together form a majority.
 /// </summary>
-/// <remarks>A wrong confirmation does harm only if another leader exists at that moment. So this checker looks at the frames.</remarks>
+/// <remarks>
+/// Clients would notice a wrong confirmation only if a second leader existed at that moment, so this checker inspects the peer frames
+/// directly.
+/// </remarks>
 internal sealed class TouchReportRule(World world, QuorumRule quorums) : MemberChecker
 {
     private readonly Dictionary<(ServerId Sender, ulong Number), TrueTime> _firstSentAt = [];
@@ -23,7 +27,8 @@ internal sealed class TouchReportRule(World world, QuorumRule quorums) : MemberC
     public bool HasReportedAsMajoritySince(ServerId member, TrueTime since) => _majorityReportSentAt[member.Value] >= since;
 
     /// <inheritdoc/>
-    public override void Started(ServerId member) => _lastNumbers[member.Value] = 0;   // an older copy of a disk repeats numbers
+    // Forget the last report number, because a member that restarts from an older copy of its disk reuses numbers.
+    public override void Started(ServerId member) => _lastNumbers[member.Value] = 0;
 
     /// <inheritdoc/>
     public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
@@ -75,6 +80,9 @@ internal sealed class TouchReportRule(World world, QuorumRule quorums) : MemberC
                 + $"and no majority has responded since it was read at {reading.FirstAt}.");
     }
 
-    /// <summary>When a leader first read a report, and whether any copy of it proved that sender and leader form a majority.</summary>
+    /// <summary>
+    /// When a leader first read a touch report, and whether the report or a retransmission of it confirmed the leader by itself, because it
+    /// carried the leader's term and the two servers form a majority.
+    /// </summary>
     private readonly record struct Reading(TrueTime FirstAt, bool IsMajority);
 }

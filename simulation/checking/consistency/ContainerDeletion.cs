@@ -2,13 +2,14 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// Checks that the leader deletes only eligible containers and TTL znodes (kernel/docs/semantics.md#containers-and-ttls). Both must be
-/// childless. A container must keep no data, and must have had children or be older than <c>ContainerNeverUsed</c>. A TTL znode must have
-/// expired.
+/// childless. A container must not be one that is kept for its data, and must have had children or be older than <c>ContainerNeverUsed</c>.
+/// A TTL znode must have expired.
 /// </summary>
 /// <remarks>
-/// A container keeps data that was set, unless its last change is the expiry of a TTL child that left it empty. The model derives that
-/// from zxids. <see cref="FinalTree"/> checks the other direction: the leader keeps no other container.
-/// The leader decides by the entries that it has applied, so the znode may have been due at any earlier zxid of its term.
+/// A container keeps data that was set, unless its last change is the expiry of a TTL child that left it empty. The model derives that from
+/// zxids. <see cref="FinalTree"/> checks the converse: the leader keeps no other container.
+/// The leader decides from its applied state, which lags the log, so it suffices that the znode was eligible at any earlier zxid of the
+/// term.
 /// </remarks>
 internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)
 {
@@ -17,7 +18,8 @@ internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules r
         if (entry.Kind != CommandKind.DeleteUnused)
             return;
 
-        // After writes are stopped, the entry is skipped and takes no zxid, so the last zxid belongs to an earlier entry.
+        // Start at the state just before this entry, which is normally one zxid back. While writes are stopped, the entry is skipped and
+        // consumes no zxid, so entry.Zxid already names that state.
         var ownZxids = CommittedHistory.Model.WritesAreStopped ? 0u : 1u;
         for (var back = ownZxids; back <= Math.Min(entry.Zxid.Counter, 1 << 20); back++)
             if (CommittedHistory.Model.Find(entry.Path, new(entry.Zxid.Value - back)) is { Children.Count: 0, IsKeptContainer: false } znode

@@ -7,7 +7,8 @@ internal sealed class Durability(CommittedHistory history) : CommittedHistoryChe
     /// <inheritdoc/>
     public override void Returned(Operation operation)
     {
-        // A request that is rejected without a log entry gets no zxid of its own. Its reply carries the server's current zxid.
+        // Skip requests that are rejected without a log entry: their replies carry the server's current zxid, which belongs to another
+        // entry.
         if (!operation.Request.IsWrite || operation.Request is Request.Reconfig || operation.Answer is not { } answer
             || answer.Error == ErrorCode.ThrottledOp || operation.IsLocal)
             return;

@@ -3,8 +3,8 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the leader's whole tree at the end of a run. Its indexes, sums and allocations are consistent, and each znode matches the
-/// model. Replies show only the znodes that clients happen to read.
+/// Checks the leader's whole tree at the end of a run, because replies reveal only the znodes that clients happen to read. The tree's
+/// indexes, totals and allocations must be consistent, and each znode must match the model.
 /// </summary>
 internal sealed class FinalTree(World world) : Checker
 {

@@ -2,13 +2,13 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>Checks that the writes of a session take effect in the order of sending, each at most once and without gaps.</summary>
 /// <remarks>
-/// In the log a write is identified by attachment and number, while a client knows its connections and the order of its requests. Each
-/// attachment belongs to a connection of the session, in the same order. The first acknowledgement shows which one, and each
-/// acknowledgement is compared with the number of its entry. Attachments without any acknowledgement are checked at the end of the run:
-/// their effects must be the first writes of a connection, without a gap.
+/// The log identifies a write by its attachment (the numbered binding of a session to a connection) and sequence number, whereas a client
+/// knows only its connections and the order of its requests. Attachments map to the session's connections in order. The first acknowledged
+/// write on a connection reveals its attachment, and each acknowledged write's position is compared with its entry's sequence number.
+/// Attachments without an acknowledged write are checked at the end of the run: their entries must be a prefix of some connection's writes.
 /// <para>
-/// A connection that the client left before its ConnectResponse is an exception to the order. Its handshake may arrive after that of a
-/// later connection (kernel/docs/design.md#attachments).
+/// A connection that the client abandoned before its ConnectResponse may be attached out of order, because its handshake may arrive after
+/// that of a later connection (kernel/docs/design.md#attachments).
 /// </para>
 /// </remarks>
 internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryChecker(history)
@@ -17,7 +17,7 @@ internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryC
     {
         public int Ordinal => ordinal;
         public List<Operation> Writes { get; } = [];
-        public uint Attachment { get; set; }   // 0 until an acknowledgement shows it
+        public uint Attachment { get; set; }   // 0 until an acknowledged write reveals the connection's attachment number
     }
 
     private sealed class SessionHistory(SessionId session)
@@ -71,7 +71,7 @@ internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryC
         var track = HistoryOf(operation.Session);
         var connection = track.Connections.FindLast(candidate => candidate.Ordinal == operation.Connection)!;
         if (operation.Request is Request.Reconfig && answer.Error == ErrorCode.ReconfigDisabled)
-            connection.Writes.Remove(operation);   // refused before it got a number
+            connection.Writes.Remove(operation);   // rejected before it was assigned a sequence number
         else if (CommittedHistory.Find(answer.Zxid) is { TookEffect: true } entry && entry.Session == operation.Session)
             Match(track, connection, operation, entry);
     }
@@ -115,8 +115,8 @@ internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryC
     }
 
     /// <summary>
-    /// Assigns each attachment without an acknowledgement to the earliest connection that can have sent its writes. The earliest choice
-    /// never prevents a valid choice for later attachments.
+    /// Matches each attachment that has no acknowledged write with the earliest connection that could have sent its writes, and reports a
+    /// violation if there is none. This greedy choice never rules out a valid match for a later attachment.
     /// </summary>
     private void CheckUnacknowledged(SessionHistory track)
     {

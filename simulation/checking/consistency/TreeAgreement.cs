@@ -2,15 +2,15 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>Checks that members that have applied the same entry have the same zxid and the same digest of the tree.</summary>
 /// <param name="zooKeeper">
-/// The ZooKeeper that the members follow, or null. Its snapshots can lack a znode that a later transaction deletes, and without a digest
-/// nothing in them shows it. So digests are not compared at zxids within the range of such a fuzzy snapshot.
+/// The ZooKeeper that the members import from, or null. A fuzzy ZooKeeper snapshot can lack a znode that a later transaction deletes, which
+/// an importer cannot detect without ZooKeeper's digest. So tree digests are not compared at the zxids that such a snapshot spans.
 /// </param>
 internal sealed class TreeAgreement(ZooKeeperEnsemble? zooKeeper = null) : Checker
 {
     private readonly Dictionary<LogIndex, (Zxid Zxid, Digest Digest, ServerId First)> _states = [];
 
     /// <summary>
-    /// The first entry after which the states must be equal. The states imported from different ZooKeeper servers can differ.
+    /// The first index at which the members' states are compared. Before it, states imported from different ZooKeeper servers may differ.
     /// </summary>
     public LogIndex From { get; set; }
 

@@ -32,7 +32,9 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
         public bool IsLeftOut { get; set; }
     }
 
-    /// <summary>The number of subtrees with a complete search, and of those where the search gave up.</summary>
+    /// <summary>
+    /// The number of subtrees whose linearizability search reached a verdict, and the number whose search hit the step limit.
+    /// </summary>
     public (int Decided, int Undecided) Count { get; private set; }
 
     /// <inheritdoc/>
@@ -71,7 +73,7 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
     /// <inheritdoc/>
     public override void RunEnding(TrueTime now)
     {
-        // Operations without a reply at the end of the run have an unknown outcome, too.
+        // A write that is still unanswered at the end of the run may or may not have taken effect, so it gets no return time.
         foreach (var (operation, call) in _calls.OrderBy(pair => pair.Value.Call))
             if (operation.Request.IsWrite)
                 IslandNamed(call.Island).Tries.Add(new(operation, call.Call, int.MaxValue));
@@ -97,7 +99,10 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
         return island;
     }
 
-    /// <summary>Returns the subtree of an operation, or null. A subtree with an operation that the small model lacks is excluded.</summary>
+    /// <summary>
+    /// Returns the subtree that the given request belongs to, or null if the request is not checked. A write that <c>IslandModel</c> does
+    /// not support excludes its whole subtree from the check.
+    /// </summary>
     private string? IslandOf(Request request)
     {
         if (request is Request.Multi multi)

@@ -47,6 +47,6 @@ internal sealed class ZxidOrder(uint counterLimit = uint.MaxValue) : Checker
         _last[member] = (index, zxid, default);
     }
 
-    /// <summary>Resets the position of a member, since a restarted process may have recovered less than the last one applied.</summary>
+    /// <summary>Forgets the member's last applied entry, because a restarted member may resume applying from an earlier index.</summary>
     public override void Started(ServerId member) => _last.Remove(member);
 }

@@ -1,13 +1,13 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The main consistency checker. Each reply contains a zxid, so no search is necessary: the reply must match the model at exactly this
-/// zxid, and real time gives a lower bound for the zxid.
+/// The main consistency checker. Each reply carries a zxid, so there is no need to search for a linearization: the reply must match the
+/// model at exactly that zxid, and the zxids that clients received before the call give a lower bound for it.
 /// </summary>
 /// <remarks>
-/// A write gets a greater zxid than any that a client received before the call. A sync returns at least such a zxid, and so does each read
-/// if reads are linearizable. This is the linearizability that ZooKeeper guarantees, checked in linear time, and a violation names the
-/// exact operation. The zxids themselves are trusted here, but not by <see cref="WingGong"/>.
+/// A write must get a greater zxid than any that a client received before the call. A sync must return at least the greatest of those
+/// zxids, and so must each read if reads are linearizable. This is the linearizability that ZooKeeper guarantees, checked in linear time,
+/// and a violation names the exact operation. This checker trusts the zxids in replies; <see cref="WingGong"/> does not.
 /// </remarks>
 internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLinearizable, ServiceRules rules)
     : CommittedHistoryChecker(history)
@@ -36,7 +36,7 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
             return;
         }
         if (operation.IsReadOnly && answer.Zxid == Zxid.Zero)
-            return;   // the member has applied no entry since its start
+            return;   // the read-only member has applied no entry since it started, so there is no state to compare with
         _seen = answer.Zxid > _seen ? answer.Zxid : _seen;
         if (CommittedHistory.Find(answer.Zxid) is not { } entry)
             Report($"The reply to {operation} shows zxid {answer.Zxid}, which no entry has.");
@@ -65,7 +65,10 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
     private bool IsOrdered(Request request) =>
         request.IsWrite || request is Request.Sync || (readsAreLinearizable && request is Request.Read or Request.MultiRead);
 
-    /// <summary>Returns the expected reply if authentication decides it or the opcode is unsupported; otherwise null.</summary>
+    /// <summary>
+    /// Returns the expected reply for requests whose replies carry no real zxid: authentication results and unsupported opcodes. Returns
+    /// null for all other requests.
+    /// </summary>
     private Answer? ReplyWithoutZxid(Operation operation) =>
         _identities.Apply(operation) is { } result ? new(result, Zxid.Zero)
         : operation.Request is { Op: OpCode.Check } or Request.Plain { Op: not (OpCode.Ping or OpCode.CloseSession or OpCode.WhoAmI) }
@@ -85,7 +88,8 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
         if (expected is not null && AnswerComparison.Difference(expected, answer) is { } difference)
             Report($"The reply to {operation} at zxid {answer.Zxid}: {difference}.");
         else if (expected?.Names is not null)
-            operation.Answer = answer with { Names = expected.Names };   // a fleet reads each list thousands of times; one copy is kept
+            // Share the model's list of names to save memory: a fleet of clients reads the same children thousands of times.
+            operation.Answer = answer with { Names = expected.Names };
     }
 
     /// <summary>

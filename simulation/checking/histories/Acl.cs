@@ -6,16 +6,16 @@ namespace Quorate.Simulation.Histories;
 /// <param name="Id">The identity within the scheme. It is null only in requests that must be refused.</param>
 internal readonly record struct AclItem(Permissions Permissions, string Scheme, string? Id);
 
-/// <summary>An access control list as a value. A null vector in the protocol is a null reference.</summary>
+/// <summary>An access control list with value equality. A null ACL vector on the wire is represented by a null reference.</summary>
 internal sealed record Acl(IReadOnlyList<AclItem> Items)
 {
-    /// <summary>The list that grants everything to world:anyone.</summary>
+    /// <summary>The ACL that grants all permissions to world:anyone.</summary>
     public static readonly Acl Open = new([new(Permissions.All, "world", "anyone")]);
 
-    /// <summary>The size of the list in the protocol.</summary>
+    /// <summary>The serialized size of the ACL in bytes.</summary>
     public int Bytes => sizeof(int) + Items.Sum(static item => 3 * sizeof(int) + Encoding.UTF8.GetByteCount(item.Scheme + item.Id));
 
-    /// <summary>Returns whether both lists have the same entries in the same order.</summary>
+    /// <summary>Returns whether the two ACLs have the same entries in the same order.</summary>
     public bool Equals(Acl? other) => ReferenceEquals(this, other) || (other is not null && Items.SequenceEqual(other.Items));
 
     /// <inheritdoc/>

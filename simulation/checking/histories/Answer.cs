@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Histories;
 
-/// <summary>A reply as a value: the header, and the fields that this kind of reply has.</summary>
+/// <summary>A decoded reply. Properties that do not apply to the request's opcode are null.</summary>
 /// <param name="Error">The error in the header.</param>
 /// <param name="Zxid">The zxid in the header.</param>
 internal sealed record Answer(ErrorCode Error, Zxid Zxid)
@@ -17,13 +17,13 @@ internal sealed record Answer(ErrorCode Error, Zxid Zxid)
     /// <summary>The names of children, the paths of ephemeral znodes, or identities as scheme:user, in any order.</summary>
     public IReadOnlyList<string>? Names { get; init; }
 
-    /// <summary>The list returned by a getACL.</summary>
+    /// <summary>The ACL returned by a getACL.</summary>
     public Acl? Acl { get; init; }
 
     /// <summary>The number returned by a getAllChildrenNumber.</summary>
     public int? Count { get; init; }
 
-    /// <summary>The results of a multi or multiRead, each with the zxid of the header.</summary>
+    /// <summary>The results of a multi or multiRead. Each carries the zxid of the enclosing reply.</summary>
     public IReadOnlyList<Answer>? Parts { get; init; }
 
     /// <inheritdoc/>

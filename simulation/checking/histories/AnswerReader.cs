@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Histories;
 /// <summary>Parses the reply to a known request.</summary>
 internal static class AnswerReader
 {
-    /// <summary>Parses the record after the header of a reply. Returns false if it does not fit the request.</summary>
+    /// <summary>Parses the body of a reply to the given request. Returns false if the body is malformed for the request's opcode.</summary>
     public static bool TryRead(Request request, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> record, out Answer answer)
     {
         if (error != ErrorCode.Ok)
@@ -49,8 +49,8 @@ internal static class AnswerReader
     }
 
     /// <summary>
-    /// Parses the results of a multi. The header of each result determines its record: createContainer and createTTL have the reply of
-    /// create2.
+    /// Parses the results of a multi. Each result is parsed by the opcode in its own header, which can differ from the request's:
+    /// createContainer and createTTL are answered as create2.
     /// </summary>
     private static List<Answer> Parts(Zxid zxid, scoped ref JuteReader reader)
     {

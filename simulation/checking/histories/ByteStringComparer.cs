@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The equality of byte strings by content, so that a dictionary with paths as keys can be searched with a span.</summary>
+/// <summary>Compares byte strings by content, and allows dictionary lookups with a span as the key.</summary>
 internal sealed class ByteStringComparer
     : IEqualityComparer<ReadOnlyMemory<byte>>, IAlternateEqualityComparer<ReadOnlySpan<byte>, ReadOnlyMemory<byte>>
 {

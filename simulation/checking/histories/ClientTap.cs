@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Histories;
 
-/// <summary>Records the history of a client from the bytes on its connections. So it does not depend on the program's beliefs.</summary>
+/// <summary>
+/// Records a client's history by parsing the bytes on its connections, so that the history does not depend on what the client program
+/// reports.
+/// </summary>
 /// <remarks>An operation counts as called when its frame is sent. Pings and setWatches are recorded like all other requests.</remarks>
 internal sealed class ClientTap(History history, int client, Func<TrueTime> now, int connectionsBefore = 0)
 {
@@ -109,7 +112,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
             Notify(zxid, ref reader);
             return;
         }
-        var place = 0;   // usually the first
+        var place = 0;   // replies usually arrive in request order, so the search ends immediately
         while (place < _waiting.Count && _waiting[place].Xid != xid)
             place++;
         if (place == _waiting.Count)
@@ -133,7 +136,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
         history.Observe(new ObservedEvent(client, _session, _connection, what, RequestReader.Text(reader.NonNull()), zxid, now()));
     }
 
-    /// <summary>A direction of a connection, split into frames.</summary>
+    /// <summary>Splits the bytes that flow in one direction of a connection into frames.</summary>
     private struct Stream()
     {
         private const int FrameBytesMax = 1 << 30;

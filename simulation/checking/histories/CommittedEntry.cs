@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>A decoded log entry, with the request and the reply of the members.</summary>
+/// <summary>A decoded log entry, with the client's request and the result of applying it.</summary>
 internal sealed class CommittedEntry
 {
     public required LogIndex Index { get; init; }
@@ -17,22 +17,24 @@ internal sealed class CommittedEntry
     /// <summary>The client's request, or null if the entry has none.</summary>
     public Request? Request { get; init; }
 
-    /// <summary>The path of the znode, for a deletion by the leader.</summary>
+    /// <summary>The path of the container or TTL znode that a <c>DeleteUnused</c> entry deletes.</summary>
     public string Path { get; init; } = "";
 
-    /// <summary>The zxid that created this znode, for <see cref="CommandKind.DeleteUnused"/>.</summary>
+    /// <summary>The czxid of the znode that a <see cref="CommandKind.DeleteUnused"/> entry deletes.</summary>
     public Zxid? Czxid { get; init; }
 
-    /// <summary>The limits, for <see cref="CommandKind.Limits"/>.</summary>
+    /// <summary>The replicated limits that a <see cref="CommandKind.Limits"/> entry sets.</summary>
     public ReplicatedLimits Limits { get; init; }
 
-    /// <summary>The negotiated timeout, for a session that is opened or attached.</summary>
+    /// <summary>The negotiated session timeout, if the entry creates or attaches a session.</summary>
     public TimeSpan Timeout { get; init; }
 
-    /// <summary>The result, or null if the entry was not next in the sequence of its session.</summary>
+    /// <summary>
+    /// The result of applying the entry, or null if it was skipped because its sequence number was not the next one expected.
+    /// </summary>
     public ErrorCode? Answer { get; init; }
 
-    /// <summary>The last zxid used, including this entry.</summary>
+    /// <summary>The state machine's zxid after applying this entry.</summary>
     public required Zxid Zxid { get; init; }
 
     /// <summary>
@@ -46,7 +48,7 @@ internal sealed class CommittedEntry
 
     /// <summary>Decodes an entry reported by a member.</summary>
     /// <param name="applied">The entry.</param>
-    /// <param name="proofs">The identities of the entry, decoded by <see cref="IdentitiesOf"/>.</param>
+    /// <param name="proofs">The client's authenticated identities in the entry, decoded by <see cref="IdentitiesOf"/>.</param>
     public static CommittedEntry Of(in AppliedEntry applied, IReadOnlyList<ProvenIdentity> proofs)
     {
         var command = applied.Command;

@@ -9,17 +9,18 @@ internal sealed class CommittedHistory : Checker
 {
     private readonly List<CommittedHistoryChecker> _checkers = [];
     private readonly List<ulong> _fingerprints = [];
-    // a client's identities rarely change
+    // Caches decoded identity lists by their bytes, because a client's entries almost always carry the same identities.
     private readonly Dictionary<ReadOnlyMemory<byte>, IReadOnlyList<ProvenIdentity>> _identities = new(ByteStringComparer.Instance);
     private readonly Dictionary<Zxid, CommittedEntry> _numbered = [];   // entries that used a zxid or began a term
-    private readonly Dictionary<SessionId, uint> _formerAttachments = [];   // an import counts the attachments from 1 again
-    private ulong _takenOver;   // the last index that ZooKeeper wrote; the fingerprints begin after it
+    // The offset to add to each session's attachment numbers. An import restarts them at 1, but the model keeps counting.
+    private readonly Dictionary<SessionId, uint> _formerAttachments = [];
+    private ulong _takenOver;   // the last index imported from ZooKeeper; _fingerprints starts at the next index
 
     internal ZnodeModel Model { get; } = new();
 
     public LogIndex Last => new(_takenOver + (ulong)_fingerprints.Count);
 
-    /// <summary>The last zxid used.</summary>
+    /// <summary>The zxid after the last committed entry.</summary>
     public Zxid Zxid { get; private set; }
 
     /// <inheritdoc/>
@@ -56,11 +57,17 @@ internal sealed class CommittedHistory : Checker
         Model.Restore(copied, deletions);
     }
 
-    /// <summary>Records the zxid of a restored or exported state. A read-only member serves that state before any entry follows.</summary>
+    /// <summary>
+    /// Registers the zxid of a restored or exported state as valid in replies, because a read-only member can serve that state before any
+    /// new entry is committed.
+    /// </summary>
     internal void BeginsAt(Zxid zxid) =>
         _numbered.TryAdd(zxid, new() { Index = Last, Term = zxid.Epoch, Kind = CommandKind.NoOp, Zxid = zxid });
 
-    /// <summary>Begins the history with the transactions of ZooKeeper up to an index. The ephemerals of one session are left out.</summary>
+    /// <summary>
+    /// Begins the history with the transactions taken over from ZooKeeper, which end at index <paramref name="start"/>. The ephemeral
+    /// znodes of the session <paramref name="unknown"/> are removed from the model.
+    /// </summary>
     internal void TakenOver(LogIndex start, IEnumerable<CommittedEntry> transactions, SessionId unknown)
     {
         _takenOver = start.Value;
@@ -92,7 +99,7 @@ internal sealed class CommittedHistory : Checker
             checker.EntryCommitted(entry);
     }
 
-    /// <summary>Returns the entry that used a zxid or began its term, or null.</summary>
+    /// <summary>Returns the entry that was assigned the given zxid (for counter 0, the first entry of the term), or null.</summary>
     internal CommittedEntry? Find(Zxid zxid) => _numbered.GetValueOrDefault(zxid);
 
     private IReadOnlyList<ProvenIdentity> IdentitiesOf(ReadOnlySpan<byte> identities)

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Histories;
 
 /// <summary>
-/// The history of all clients in true time: requests, replies, watch events and session changes, in the order in which the clients learn of
-/// them. It keeps them for diagrams and for checkers that need the whole history, and notifies the other checkers at once.
+/// The history of all clients in true time: requests, replies, watch events and session changes, in the order in which the clients observe
+/// them. Each item is passed to the checkers immediately, and is also kept for diagrams and for checkers that need the whole history.
 /// </summary>
 /// <remarks>
 /// Checkers use the order of the calls as real-time order: an operation returned before another was called if its <see cref="Return"/>
@@ -18,7 +18,7 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
     /// <summary>All operations in the order of their calls.</summary>
     public IReadOnlyList<Operation> Operations => _operations;
 
-    /// <summary>The operations without an outcome.</summary>
+    /// <summary>The operations that are still waiting for a reply.</summary>
     public HashSet<Operation> Open { get; } = [];
 
     /// <summary>All watch events that clients received.</summary>
@@ -27,7 +27,7 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
     /// <summary>All session changes that clients noticed.</summary>
     public IReadOnlyList<ObservedSession> Sessions => _sessions;
 
-    /// <summary>Adds checkers that only some worlds have.</summary>
+    /// <summary>Adds further checkers, for simulations that need more than the standard set.</summary>
     public void Add(IEnumerable<HistoryChecker> further) => _checkers.AddRange(further);
 
     /// <summary>Records a new operation of a client.</summary>
@@ -41,7 +41,9 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
         return operation;
     }
 
-    /// <summary>Records that an operation was sent. The operations of a connection must be recorded in the order of its stream.</summary>
+    /// <summary>
+    /// Records that an operation was sent. A connection's operations must be recorded in the order in which they were sent.
+    /// </summary>
     public void Send(TrueTime now, Operation operation, SessionId session, int connection, ServerId server)
     {
         (operation.Sent, operation.Session, operation.Connection, operation.Server) = (now, session, connection, server);
@@ -74,7 +76,9 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
             checker.Observed(seen);
     }
 
-    /// <summary>Records a session change. A disconnection is recorded after the operations that it affects.</summary>
+    /// <summary>
+    /// Records a session change. Record a disconnection only after calling <c>Lose</c> for the operations that were in flight.
+    /// </summary>
     public void Observe(ObservedSession seen)
     {
         _sessions.Add(seen);

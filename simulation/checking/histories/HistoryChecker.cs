@@ -9,7 +9,7 @@ internal abstract class HistoryChecker : Checker
     /// <summary>Called when the operation is sent on a connection.</summary>
     public virtual void Sent(Operation operation) { }
 
-    /// <summary>Called when the outcome is known; see <see cref="Operation.Outcome"/>.</summary>
+    /// <summary>Called when an operation gets its reply, or can no longer get one; see <see cref="Operation.Outcome"/>.</summary>
     public virtual void Returned(Operation operation) { }
 
     /// <summary>Called when a client receives a watch event.</summary>

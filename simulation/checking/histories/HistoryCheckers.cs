@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The facts about the ensemble that the checkers of histories need.</summary>
+/// <summary>The cluster's settings, and the queries of its state, that the history checkers need.</summary>
 /// <param name="Now">Returns the true time.</param>
 /// <param name="ReadsAreLinearizable">Whether all reads are linearizable, as if each followed a sync.</param>
 /// <param name="DriftPartsPerMillion">The maximum clock drift in parts per million.</param>
@@ -13,18 +13,18 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     public Func<TimeSpan, TimeSpan> ExpiryLimit { get; init; } = static span => span;
 
     /// <summary>
-    /// Returns when a server began to throttle the session's connection, or null if it is not throttled. Only servers that can touch the
-    /// session count. A throttled session must not expire.
+    /// Returns when a server began to throttle the given session's connection, or null if it is not throttled. A throttled session must not
+    /// expire. Throttling counts only on servers that are able to keep the session alive at the leader (touch it).
     /// </summary>
     public Func<SessionId, TrueTime?> ThrottledSince { get; init; } = static _ => null;
 
-    /// <summary>Returns whether a member's replicated state marks a session as silent.</summary>
+    /// <summary>Returns whether the given member's replicated state marks the given session as silent (not heard from recently).</summary>
     public Func<ServerId, SessionId, bool> IsSilentAt { get; init; } = static (_, _) => false;
 
-    /// <summary>The longest time that a server needs to touch a session.</summary>
+    /// <summary>The longest time that a server may take to let the leader know that a session is alive (to touch the session).</summary>
     public TimeSpan TouchTime { get; init; }
 
-    /// <summary>The settings, limits and addresses that decide replies.</summary>
+    /// <summary>The settings, limits and client addresses that the model needs to compute the expected replies.</summary>
     public ServiceRules Service { get; init; } = ServiceRules.Default;
 
     /// <summary>Returns whether a majority has answered a leader since the given time.</summary>
@@ -33,7 +33,7 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     /// <summary>See <see cref="TouchReportRule.HasReportedAsMajoritySince"/>.</summary>
     public Func<ServerId, TrueTime, bool> HasReportedAsMajoritySince { get; init; } = static (_, _) => false;
 
-    /// <summary>Returns the true time in which the fastest clock advances by a span.</summary>
+    /// <summary>Returns how much true time passes while the fastest clock within the drift bound advances by the given span.</summary>
     public TimeSpan AtFastestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * 1_000_000 / (1_000_000 + DriftPartsPerMillion));
 }
 
@@ -65,19 +65,21 @@ internal sealed class HistoryCheckers
 
     public History History { get; }
 
-    /// <summary>The checker of session expiry, which must be told about leaders and touches.</summary>
+    /// <summary>The session expiry checker. Exposed so that the simulation can report leader changes and session touches to it.</summary>
     public SessionExpiry Expiry { get; }
 
-    /// <summary>The checker of fences, which must be told each client's fence.</summary>
+    /// <summary>The fence checker. Exposed so that each client can report its fence, the deadline for relying on its session.</summary>
     public FenceRule Fence { get; }
 
-    /// <summary>The checker of linearizability, which counts the searches that it gave up.</summary>
+    /// <summary>The linearizability checker. Exposed for its count of searches that hit the step limit.</summary>
     public WingGong WingGong { get; }
 
-    /// <summary>The checker of registrations, which must be told about registrants.</summary>
+    /// <summary>The service registration checker. Exposed so that workloads can tell it which clients register.</summary>
     public RegistrationConsistency Registry { get; }
 
-    /// <summary>The checker of guarded writes, which must be told about their znodes and counts the writes.</summary>
+    /// <summary>
+    /// The checker of writes guarded by a lock. Exposed so that workloads can name the znodes to check, and for its write counts.
+    /// </summary>
     public GuardedWrites Guarded { get; }
 
     /// <summary>All checkers, in the order in which they must be notified.</summary>

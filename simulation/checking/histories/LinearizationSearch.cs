@@ -7,8 +7,8 @@ internal interface ISequentialModel<TModel, in TOperation>
     ulong Fingerprint { get; }
 
     /// <summary>
-    /// Returns whether the operation can have its result in this state, and the next state. An operation with an unknown outcome must be
-    /// possible in every state.
+    /// Returns whether the given operation's observed result is possible in this state, and sets <paramref name="next"/> to the resulting
+    /// state. An operation with an unknown outcome must be accepted in every state.
     /// </summary>
     bool TryStep(TOperation operation, out TModel next);
 }
@@ -29,7 +29,7 @@ internal sealed class LinearizationSearch<TModel, TOperation>
     private sealed class Entry
     {
         public required int Position { get; init; }
-        public Entry? Return { get; init; }   // null in a return
+        public Entry? Return { get; init; }   // for a call event, the matching return event; null for a return event
         public Entry? Next { get; set; }
         public Entry Previous { get; set; } = null!;
     }
@@ -57,13 +57,13 @@ internal sealed class LinearizationSearch<TModel, TOperation>
         }
     }
 
-    /// <summary>The number of operations in the longest valid order.</summary>
+    /// <summary>The number of operations in the longest partial linearization found, for the failure message.</summary>
     public int Longest { get; private set; }
 
-    /// <summary>The operation that could not follow in that order.</summary>
+    /// <summary>The operation that could not be appended to the longest partial linearization, for the failure message.</summary>
     public TOperation? Stuck { get; private set; }
 
-    /// <summary>Returns whether there is a valid order, or null if the search gave up.</summary>
+    /// <summary>Returns whether the history is linearizable, or null if the search hit its step limit.</summary>
     public bool? Run(TModel initial)
     {
         var state = initial;
@@ -74,7 +74,7 @@ internal sealed class LinearizationSearch<TModel, TOperation>
         {
             if (entry!.Return is null)
             {
-                // This return has no call in the current order, so the last choice was wrong.
+                // The search has reached the return of an operation that is not linearized yet, so backtrack.
                 if (path.Count >= Longest)
                     (Longest, Stuck) = (path.Count, _candidates[entry.Position].Operation);
                 if (path.Count == 0)
@@ -104,7 +104,9 @@ internal sealed class LinearizationSearch<TModel, TOperation>
         return true;
     }
 
-    /// <summary>Returns a random 128-bit mark of an operation. The sum of the marks identifies a set of operations.</summary>
+    /// <summary>
+    /// Returns a 128-bit hash of an operation's index. The sum of these hashes identifies a set of operations in the search cache.
+    /// </summary>
     private static UInt128 Mark(int place) => new(Hash64.Bits((ulong)place * 2 + 1), Hash64.Bits((ulong)place * 2 + 2));
 
     private static void Lift(Entry call)

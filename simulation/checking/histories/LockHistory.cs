@@ -1,8 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Records in true time which locks and leaderships the contenders claim to hold, and feeds the lock checkers. It also owns the protected
-/// resources, and delays the actions that are sent to them.
+/// Records in true time which locks and leaderships the clients claim to hold, and feeds the lock checkers. It also owns the simulated
+/// resources that the locks protect, and delivers the holders' delayed actions to them.
 /// </summary>
 internal sealed class LockHistory : IEventTarget
 {
@@ -24,20 +24,23 @@ internal sealed class LockHistory : IEventTarget
         }
     }
 
-    /// <summary>The resource of naive jobs. It accepts all actions, and is not checked: these jobs are expected to overlap.</summary>
+    /// <summary>
+    /// The resource that <c>NaiveJob</c> leaders act on. It ignores fencing tokens and is not checked, because these deliberately unsafe
+    /// leaders are expected to overlap.
+    /// </summary>
     public FencedResource Unprotected { get; }
 
     public NaiveLeaders NaiveLeaders { get; }
 
     public IEnumerable<FencedResource> Resources => _resources.Values.Append(Unprotected);
 
-    /// <summary>The checker for two holders of an exclusive lock.</summary>
+    /// <summary>Checks that an exclusive lock never has two holders at the same time.</summary>
     public LockExclusion Exclusion { get; }
 
-    /// <summary>The checker for holders whose znode was deleted by another client.</summary>
+    /// <summary>Checks that a lock holder stops acting after another client has deleted its znode.</summary>
     public LockRevocation Revocation { get; } = new();
 
-    /// <summary>The checker for the number of watches.</summary>
+    /// <summary>Checks that lock contenders do not set so many watches that they cause a thundering herd.</summary>
     public HerdEffect HerdEffect { get; } = new();
 
     /// <summary>Whether this world's sequential-znode counters start close to their maximum.</summary>
@@ -46,18 +49,20 @@ internal sealed class LockHistory : IEventTarget
     /// <summary>The number of locks acquired and elections won.</summary>
     public long Acquisitions { get; private set; }
 
-    /// <summary>The number of locks and leaderships that ended because the holder reached its fence.</summary>
+    /// <summary>
+    /// The number of locks and leaderships that ended because the holder reached its fence, the deadline for relying on its session.
+    /// </summary>
     public long Fenced { get; private set; }
 
-    /// <summary>The number of accepted actions.</summary>
+    /// <summary>The number of lock holders' actions that the protected resources accepted.</summary>
     public long Acts { get; private set; }
 
-    /// <summary>The number of refused actions.</summary>
+    /// <summary>The number of lock holders' actions that the protected resources rejected.</summary>
     public long Refusals { get; private set; }
 
     /// <summary>
-    /// The checkers that apply to this world. The stale leader check needs clocks within the assumed drift and no evictions, because a
-    /// holder always learns late that its znode was deleted. Token order is always checked.
+    /// The lock checkers that apply to this scenario. Fencing token order is always checked. The stale leader check runs only if clocks
+    /// stay within the drift bound and no client deletes another's lock znode, because a holder always learns of such a deletion late.
     /// </summary>
     public IEnumerable<Checker> ActiveCheckers
     {
@@ -75,7 +80,10 @@ internal sealed class LockHistory : IEventTarget
         }
     }
 
-    /// <summary>The node of a client that holds a lock or leadership and may act, or null. Leaders come first, naive ones last.</summary>
+    /// <summary>
+    /// The network node of a client that currently holds a lock or leadership, or null. Election leaders are preferred, then lock holders,
+    /// then <c>NaiveJob</c> leaders.
+    /// </summary>
     public int? Holder
     {
         get
@@ -119,13 +127,15 @@ internal sealed class LockHistory : IEventTarget
     /// <summary>Records that a client is about to delete the znode of another client.</summary>
     public void Evicting(string znode) => Exclusion.Evicted(znode);
 
-    /// <summary>Acts on the resource in the same event in which the holder checks that it may.</summary>
+    /// <summary>Performs a holder's action on the protected resource, with no delay after the holder's check of its lease.</summary>
     public void Act(HeldLock held, bool mayAct) => _resources[held.Queue].Act(held.Owner, held.Token, mayAct, "");
 
-    /// <summary>Acts on the resource some time after the holder checked that it may.</summary>
+    /// <summary>
+    /// Performs a holder's action on the protected resource some time after the holder checked its lease, which may have ended since.
+    /// </summary>
     public void ActLate(HeldLock held) => _resources[held.Queue].Act(held.Owner, held.Token, mayAct: true, "", isLate: true);
 
-    /// <summary>Sends an action that arrives after a delay.</summary>
+    /// <summary>Schedules a holder's action to reach the protected resource after the given delay.</summary>
     public void Send(HeldLock held, TimeSpan takes)
     {
         _inTransit.Add(held);

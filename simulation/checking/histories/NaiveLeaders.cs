@@ -1,11 +1,16 @@
 namespace Quorate.Simulation;
 
-/// <summary>The naive jobs that believe that they lead. An overlap is their own bug, so it is counted but is not a violation.</summary>
+/// <summary>
+/// Tracks the <c>NaiveJob</c> clients that believe that they are the leader. These clients are deliberately unsafe, so overlapping
+/// leaderships are counted but not reported as violations.
+/// </summary>
 internal sealed class NaiveLeaders(World world)
 {
     private readonly List<HeldLock> _leaders = [];
 
-    /// <summary>The number of pairs that led at the same time. A paused leader counts, because it acts as soon as it resumes.</summary>
+    /// <summary>
+    /// The number of pairs of leaderships that overlapped in time. A paused leader counts, because it acts as soon as it resumes.
+    /// </summary>
     public int Overlaps { get; private set; }
 
     /// <summary>The most recently elected leader, or null.</summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Histories;
 
-/// <summary>A watch event that a client received. Each notification counts once.</summary>
+/// <summary>A watch event that a client received. There is one for each notification frame, however many watchers it triggers.</summary>
 /// <param name="Client">The client.</param>
 /// <param name="Session">The session.</param>
 /// <param name="Connection">The number of the client's connection, from 1.</param>
@@ -10,7 +10,9 @@ namespace Quorate.Simulation.Histories;
 /// <param name="At">When the event arrived.</param>
 internal sealed record ObservedEvent(int Client, SessionId Session, int Connection, WatchEvent What, string Path, Zxid Zxid, TrueTime At)
 {
-    /// <summary>The zxid of events in reply to a setWatches.</summary>
+    /// <summary>
+    /// The placeholder zxid of the events that a setWatches triggers for changes that the client missed while disconnected.
+    /// </summary>
     public static readonly Zxid CaughtUp = new(-1);
 
     /// <inheritdoc/>

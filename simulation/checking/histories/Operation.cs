@@ -42,7 +42,9 @@ internal sealed class Operation
     /// <summary>The member at the other end of the connection.</summary>
     public ServerId Server { get; internal set; }
 
-    /// <summary>Whether the connection has not asked for Quorate's extensions, so that its client may know only ZooKeeper.</summary>
+    /// <summary>
+    /// Whether the client connected without requesting Quorate's protocol extensions, as an ordinary ZooKeeper client does.
+    /// </summary>
     public bool IsOfPlainClient { get; internal set; }
 
     public OperationOutcome Outcome { get; internal set; }
@@ -56,7 +58,10 @@ internal sealed class Operation
     /// <summary>Whether the reply came from a server in read-only mode.</summary>
     public bool IsReadOnly { get; internal set; }
 
-    /// <summary>Whether the member answered without a leader, even if the request is a write, a sync or a ping.</summary>
+    /// <summary>
+    /// Whether the member answered without involving the leader, because it was read-only or the client lacked required authentication.
+    /// Such a reply has no log entry or quorum confirmation behind it, even for a write, sync or ping.
+    /// </summary>
     public bool IsLocal => IsReadOnly || Answer?.Error == ErrorCode.SessionClosedRequireSaslAuth;
 
     public bool WasSent => Connection != 0;

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Histories;
 
-/// <summary>A request of a client as a value. Requests with the same fields share a type and differ in their opcode.</summary>
+/// <summary>A decoded client request. Opcodes whose requests have the same fields share a subtype.</summary>
 /// <param name="Op">The opcode.</param>
 /// <param name="Path">The path, or an empty string if the request has none.</param>
-/// <remarks>The equality of records compares arrays by reference, while <see cref="IsSame"/> compares the content.</remarks>
+/// <remarks>Record equality compares arrays by reference. Use <see cref="IsSame"/> to compare their contents.</remarks>
 internal abstract record Request(OpCode Op, string Path)
 {
     /// <summary>A create, create2, createContainer or createTTL. <paramref name="Ttl"/> is −1 except for createTTL.</summary>
@@ -11,14 +11,14 @@ internal abstract record Request(OpCode Op, string Path)
 
     public sealed record Delete(string Path, int Version = -1) : Request(OpCode.Delete, Path);
 
-    /// <summary>A deleteContainer, which clients can send, too.</summary>
+    /// <summary>A deleteContainer request. The opcode is meant for the server's internal use, but clients can send it too.</summary>
     public sealed record DeleteContainer(string Path) : Request(OpCode.DeleteContainer, Path);
 
     public sealed record SetData(string Path, byte[]? Data, int Version = -1) : Request(OpCode.SetData, Path);
 
     public sealed record SetAcl(string Path, Acl? Acl, int Version = -1) : Request(OpCode.SetAcl, Path);
 
-    /// <summary>A check, which is valid only in a multi.</summary>
+    /// <summary>A version check operation, which is valid only inside a multi.</summary>
     public sealed record Check(string Path, int Version) : Request(OpCode.Check, Path);
 
     public sealed record Multi(IReadOnlyList<Request> Parts) : Request(OpCode.Multi, "");
@@ -41,7 +41,7 @@ internal abstract record Request(OpCode Op, string Path)
         OpCode Op, Zxid Seen, IReadOnlyList<string> Data, IReadOnlyList<string> Exist, IReadOnlyList<string> Child,
         IReadOnlyList<string> Persistent, IReadOnlyList<string> Recursive) : Request(Op, "");
 
-    /// <summary>An auth request. The connection has the identity once the reply is sent.</summary>
+    /// <summary>An auth request. The identity that it proves applies to the connection from the reply onward.</summary>
     public sealed record Auth(string Scheme, byte[] Credentials) : Request(OpCode.Auth, "");
 
     public sealed record Sasl(string Token) : Request(OpCode.Sasl, "");
@@ -56,13 +56,13 @@ internal abstract record Request(OpCode Op, string Path)
     /// </summary>
     public sealed record Malformed(OpCode Op, bool TakesZxid = false, ErrorCode Error = ErrorCode.MarshallingError) : Request(Op, "");
 
-    /// <summary>Whether the request goes through the log and, if it is next in its session, uses a zxid even when it fails.</summary>
+    /// <summary>Whether the request goes through the log. Once executed, such a request consumes a zxid even if it fails.</summary>
     public bool IsWrite => HasWriteOp && this is not Malformed { TakesZxid: false };
 
     public bool HasWriteOp => Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl or OpCode.Delete
         or OpCode.DeleteContainer or OpCode.SetData or OpCode.SetAcl or OpCode.Multi or OpCode.Reconfig or OpCode.CloseSession;
 
-    /// <summary>Returns whether both requests have the same record.</summary>
+    /// <summary>Returns whether <paramref name="other"/> has the same opcode and fields, comparing data by content.</summary>
     public bool IsSame(Request other) => Op == other.Op && (this, other) switch
     {
         (Create a, Create b) => a.Path == b.Path && Same(a.Data, b.Data) && a.Acl == b.Acl && a.Flags == b.Flags && a.Ttl == b.Ttl,
@@ -73,7 +73,7 @@ internal abstract record Request(OpCode Op, string Path)
 
     private static bool Same(byte[]? a, byte[]? b) => (a is null) == (b is null) && a.AsSpan().SequenceEqual(b);
 
-    /// <summary>Returns the operation and its path for messages.</summary>
+    /// <summary>Returns the opcode and path, for use in violation messages.</summary>
     public sealed override string ToString() => this switch
     {
         Multi multi => $"Multi[{string.Join("; ", multi.Parts)}]",

@@ -1,9 +1,11 @@
 namespace Quorate.Simulation.Histories;
 
-/// <summary>Parses the record of a request, from a connection or from the log.</summary>
+/// <summary>Parses the Jute-encoded body of a request, taken from a client frame or from a log entry.</summary>
 internal static class RequestReader
 {
-    /// <summary>Parses a record. Malformed records, including those with null paths, become <see cref="Request.Malformed"/>.</summary>
+    /// <summary>
+    /// Parses a request body. Returns <see cref="Request.Malformed"/> if the body is malformed, which includes a null path.
+    /// </summary>
     public static Request Read(OpCode op, ReadOnlySpan<byte> record)
     {
         var reader = new JuteReader(record);
@@ -11,7 +13,9 @@ internal static class RequestReader
         return reader.Failed ? new Request.Malformed(op, TakesZxid: op == OpCode.Multi) : request;
     }
 
-    /// <summary>Parses an access control list. All open lists are the same object.</summary>
+    /// <summary>
+    /// Parses an ACL. The ACL that grants everything to world:anyone is always returned as the shared <c>Acl.Open</c> instance.
+    /// </summary>
     public static Acl? Read(AclList list)
     {
         if (list.IsNull)
@@ -33,7 +37,7 @@ internal static class RequestReader
         return true;
     }
 
-    /// <summary>Decodes text of the protocol.</summary>
+    /// <summary>Decodes a UTF-8 string from the wire.</summary>
     public static string Text(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes);
 
     private static Request Read(OpCode op, scoped ref JuteReader reader) => op switch
@@ -95,7 +99,10 @@ internal static class RequestReader
         };
     }
 
-    /// <summary>Parses a multi or multiRead. A faulty multi may take no zxid (kernel/docs/protocol.md#malformed-multis).</summary>
+    /// <summary>
+    /// Parses a multi or multiRead. Whether a malformed multi consumes a zxid depends on its defect
+    /// (kernel/docs/protocol.md#malformed-multis).
+    /// </summary>
     private static Request Multi(OpCode whole, scoped ref JuteReader reader)
     {
         var parts = new List<Request>();

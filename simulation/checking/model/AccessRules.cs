@@ -12,7 +12,10 @@ internal static partial class AccessRules
 {
     public static readonly ProvenIdentity[] NoIdentities = [];
 
-    /// <summary>Returns the list as the server stores it, or null if it is not valid.</summary>
+    /// <summary>
+    /// Returns the given ACL as the server stores it, with duplicates removed and "auth" entries expanded to the client's identities.
+    /// Returns null if the ACL is invalid.
+    /// </summary>
     public static Acl? Stored(Acl? given, IReadOnlyList<ProvenIdentity> proofs, ReplicatedSettings rules)
     {
         if (given is null || given.Items.Count == 0)
@@ -37,16 +40,16 @@ internal static partial class AccessRules
         return new(stored);
     }
 
-    /// <summary>Returns whether the list grants any of the given permissions.</summary>
+    /// <summary>Returns whether the ACL grants any of the given permissions to a client with the given identities.</summary>
     public static bool Allows(Acl acl, Permissions any, IReadOnlyList<ProvenIdentity> proofs, bool skip = false) =>
         skip || ReferenceEquals(acl, Acl.Open) || acl.Items.Count == 0 || proofs.Any(proof => proof.Scheme == "super")
         || acl.Items.Any(item => (item.Permissions & any) != 0 && Matches(item, proofs));
 
-    /// <summary>Returns the list as it is shown to clients that may read but not administer the znode.</summary>
+    /// <summary>Returns the given ACL with its digest hashes hidden, as getACL shows it to clients without the Admin permission.</summary>
     public static Acl Masked(Acl acl) => new(
         [.. acl.Items.Select(item => item.Scheme == "digest" ? item with { Id = item.Id!.Split(':')[0] + ":x" } : item)]);
 
-    /// <summary>Returns the identity that an auth packet with the scheme digest proves.</summary>
+    /// <summary>Returns the identity (user:hash) that the given credentials prove under the "digest" scheme.</summary>
     public static ProvenIdentity Digest(ReadOnlySpan<byte> credentials, string algorithm)
     {
         var colon = credentials.IndexOf((byte)':');
@@ -74,7 +77,7 @@ internal static partial class AccessRules
         _ => proofs.Contains(new ProvenIdentity(item.Scheme, item.Id!)),
     };
 
-    /// <summary>Matches the password of simulated users, and the hash in the id of a digest.</summary>
+    /// <summary>Matches secrets in text: the password that simulated users have, or the password hash in a digest identity.</summary>
     [GeneratedRegex(":secret|:[A-Za-z0-9+/]{27}=")]
     public static partial Regex PasswordOrHash();
 
@@ -84,7 +87,10 @@ internal static partial class AccessRules
     [GeneratedRegex("""^([,;+] *[A-Za-z0-9][A-Za-z0-9.-]* *=(\\.|"(\\.|[^"\\])*"|[^,;+"\\])*)+$""", RegexOptions.Singleline)]
     private static partial Regex DistinguishedName();
 
-    /// <summary>Returns the family and the significant bits of an address or a prefix as text, or null if it is not valid.</summary>
+    /// <summary>
+    /// Converts an IP address or CIDR range to its address width and prefix bits as text, so that a range match is a string prefix test.
+    /// Returns null if the input is invalid.
+    /// </summary>
     private static string? NetworkOf(string id)
     {
         const int MappedBits = 96;

@@ -3,7 +3,10 @@ namespace Quorate.Simulation.Checking;
 /// <summary>Compares replies with the expected ones.</summary>
 internal static class AnswerComparison
 {
-    /// <summary>Returns a description of the first difference, or null if there is none. Names may be in any order.</summary>
+    /// <summary>
+    /// Describes the first difference between two replies, or returns null if they match. The actual reply's names (such as children) may
+    /// be in any order; the expected names must be sorted.
+    /// </summary>
     public static string? Difference(Answer expected, Answer actual)
     {
         if (expected.Error != actual.Error)

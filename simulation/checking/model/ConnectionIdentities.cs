@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The model of authentication (kernel/docs/protocol.md#authentication). It has the identities of each connection, in the order in which
-/// they were proven.
+/// The reference model of authentication (kernel/docs/protocol.md#authentication). It tracks each connection's identities in the order in
+/// which they were authenticated.
 /// </summary>
 internal sealed class ConnectionIdentities(ServiceRules rules)
 {
@@ -15,10 +15,10 @@ internal sealed class ConnectionIdentities(ServiceRules rules)
         ? proofs
         : _identities[(client, connection)] = Initial(rules.OriginOf(client));
 
-    /// <summary>Applies an answered request.</summary>
+    /// <summary>Updates the connection's identities for an answered request.</summary>
     /// <returns>
-    /// The reply code if authentication decides it, or null if the request proceeds normally. ConnectionLoss means that no reply is
-    /// allowed.
+    /// The expected reply code if authentication decides it, or null if the request proceeds normally. ConnectionLoss means that the server
+    /// should have closed the connection without replying.
     /// </returns>
     public ErrorCode? Apply(Operation operation) => operation.Request switch
     {

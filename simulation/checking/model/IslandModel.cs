@@ -16,13 +16,16 @@ internal sealed class IslandModel : ISequentialModel<IslandModel, Operation>
 
     private IslandModel(ImmutableDictionary<string, Node> nodes, ulong print) => (_nodes, Fingerprint) = (nodes, print);
 
-    /// <summary>The hash of the state. Different states practically never have the same one.</summary>
+    /// <summary>A 64-bit hash of the state. The chance of a collision is negligible.</summary>
     public ulong Fingerprint { get; }
 
     /// <inheritdoc/>
     public bool TryStep(Operation operation, out IslandModel next) => TryStep(operation.Request, operation.Answer, out next);
 
-    /// <summary>Returns whether the operation can have this answer in this state, and the next state. Null stands for any answer.</summary>
+    /// <summary>
+    /// Returns whether the given request can produce the given reply in this state, and sets <paramref name="next"/> to the resulting
+    /// state. A null reply means that the outcome is unknown, and is always accepted.
+    /// </summary>
     public bool TryStep(Request request, Answer? answer, out IslandModel next)
     {
         if (request is Request.Multi multi)
@@ -47,7 +50,7 @@ internal sealed class IslandModel : ISequentialModel<IslandModel, Operation>
             var given = answer?.Parts?.ElementAtOrDefault(i);
             if (error != ErrorCode.Ok)
             {
-                next = this;   // all or nothing
+                next = this;   // a failed multi rolls back all of its operations
                 return answer is null || given?.Error == error;
             }
             if (given is { Error: ErrorCode.Ok } && !Agrees(expected, given))
@@ -136,7 +139,7 @@ internal sealed class IslandModel : ISequentialModel<IslandModel, Operation>
         return Hash64.Bits(print ^ (uint)node.Children);
     }
 
-    /// <summary>Returns the fields of a Stat that the model knows.</summary>
+    /// <summary>Returns the given znode's Stat. Fields that this model does not track, such as zxids and times, are zero.</summary>
     private static Stat StatOf(Node node) => new()
     {
         Czxid = default,

@@ -1,14 +1,18 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Rules for paths, applied to decoded text as in ZooKeeper (kernel/docs/semantics.md#paths).</summary>
+/// <summary>
+/// The model's rules for znode paths. As in ZooKeeper, they apply to UTF-16 strings, not bytes (kernel/docs/semantics.md#paths).
+/// </summary>
 internal static class PathRules
 {
     public const string Root = "/", System = "/zookeeper", Quota = "/zookeeper/quota", Config = "/zookeeper/config";
 
-    /// <summary>The last components of the two znodes of a quota.</summary>
+    /// <summary>The path suffixes of the znodes that hold a quota's limits and its current usage.</summary>
     public const string QuotaLimits = "/zookeeper_limits", QuotaStats = "/zookeeper_stats";
 
-    /// <summary>Returns whether a path passes the full check.</summary>
+    /// <summary>
+    /// Returns whether the given path is absolute, has no empty, "." or ".." component, and contains no forbidden character.
+    /// </summary>
     public static bool IsValid(string path)
     {
         if (path == Root)
@@ -24,10 +28,12 @@ internal static class PathRules
         return true;
     }
 
-    /// <summary>Returns whether a path passes the basic check of creates and deletes.</summary>
+    /// <summary>
+    /// Returns whether the given path contains a slash and no NUL, which creates and deletes check before looking up the parent.
+    /// </summary>
     public static bool HasForm(string path) => path.Contains('/') && !path.Contains('\0');
 
-    /// <summary>Returns whether a path can never be deleted.</summary>
+    /// <summary>Returns whether the given path is the root or a system znode, which can never be deleted.</summary>
     public static bool IsReserved(string path) => path is Root or System or Quota or Config;
 
     public static string Parent(string path) => path.LastIndexOf('/') is var slash and > 0 ? path[..slash] : Root;

@@ -1,11 +1,13 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The facts about servers and clients that decide replies, but are in no log entry.</summary>
+/// <summary>The server settings and client properties that the model needs to predict replies, but cannot learn from the log.</summary>
 internal sealed record ServiceRules(Settings Settings, Limits Limits)
 {
     public static readonly ServiceRules Default = new(new(), new());
 
-    /// <summary>Returns the address of a client, and the identities that the host has verified.</summary>
+    /// <summary>
+    /// Returns the given client's IP address and the identities that the host verified when it connected, such as a TLS certificate.
+    /// </summary>
     public Func<int, (string Address, ProvenIdentity[] Verified)> OriginOf { get; init; } = static _ => ("127.0.0.1", []);
 
     /// <summary>Returns whether a client sets its watches again on each new connection.</summary>
@@ -24,7 +26,8 @@ internal sealed record ServiceRules(Settings Settings, Limits Limits)
             UsesOlderSetWatches = client => FleetClient.Runs(scenario.Clients[IndexOf(client)]),
         };
 
-        // Each fleet process and each client created by user code has its own number. Map it back to the scenario's client.
+        // Each fleet process and each client created by user code has its own client number. Map that number back to an index into
+        // scenario.Clients.
         int IndexOf(int client) => (client - 1) % scenario.Clients.Count;
     }
 }

@@ -10,10 +10,10 @@ internal sealed class VersionChain<T>(Zxid from, T? value, VersionChain<T>? befo
     public VersionChain<T>? Before => before;
 }
 
-/// <summary>Reads version chains, which may be empty.</summary>
+/// <summary>Extension methods for version chains. A null chain is treated as empty.</summary>
 internal static class VersionChains
 {
-    /// <summary>Returns the value after the transaction <paramref name="zxid"/>. Recent values are found quickly.</summary>
+    /// <summary>Returns the value as of <paramref name="zxid"/>, inclusive. The search starts at the newest version.</summary>
     public static T? At<T>(this VersionChain<T>? newest, Zxid zxid) where T : class
     {
         var version = newest;

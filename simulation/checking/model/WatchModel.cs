@@ -31,7 +31,7 @@ internal sealed class WatchModel
     /// <summary>All watches, ordered by path.</summary>
     public IEnumerable<KeyValuePair<string, Kinds>> InOrder => _kinds.OrderBy(watch => watch.Key, StringComparer.Ordinal);
 
-    /// <summary>Returns the kinds of watches that a watcher type of the protocol stands for.</summary>
+    /// <summary>Returns the watch kinds that the given watcher type of a removeWatches or checkWatches request selects.</summary>
     public static Kinds KindsOf(int type) => type switch
     {
         1 => Kinds.Child,
@@ -48,7 +48,10 @@ internal sealed class WatchModel
 
     public void Remove(string path, Kinds kinds) => Set(path, On(path) & ~kinds);
 
-    /// <summary>Triggers the watches of a path. Returns whether an event is sent, and the one-shot watches that are removed.</summary>
+    /// <summary>
+    /// Triggers the watches of the given kinds on the given path, and returns whether the client gets an event. The one-shot watches that
+    /// fired are removed, and returned in <paramref name="used"/>.
+    /// </summary>
     public bool TryFire(string path, Kinds kinds, out Kinds used)
     {
         var matching = On(path) & kinds;

@@ -34,7 +34,9 @@ internal sealed record Znode
 
     public int DataLength => Data?.Length ?? 0;
 
-    /// <summary>The zxid at which a TTL child last expired and left this znode empty; null if none has.</summary>
+    /// <summary>
+    /// The zxid at which the expiry of a TTL child last left this container childless, or null if that has never happened.
+    /// </summary>
     public Zxid? EmptiedByExpiry { get; init; }
 
     /// <summary>Whether this is a container that the leader must not delete, because a client has written data to it.</summary>
@@ -58,7 +60,10 @@ internal sealed record Znode
     };
 }
 
-/// <summary>The state of a session at a zxid: the attachment that may write, the next sequence number, and the ephemeral znodes.</summary>
+/// <summary>
+/// The state of a session at a zxid: the number of its current attachment (its binding to a connection), the sequence number that its next
+/// write must have, and its ephemeral znodes.
+/// </summary>
 internal sealed record ModelSession(uint Attachment, ulong NextSequence, ImmutableSortedSet<string> Ephemerals);
 
 /// <summary>The kind of a change that can trigger watches.</summary>

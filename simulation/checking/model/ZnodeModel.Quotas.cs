@@ -1,9 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Quotas (kernel/docs/semantics.md#quotas).</summary>
+/// <summary>The part of the model that tracks and enforces quotas (kernel/docs/semantics.md#quotas).</summary>
 internal sealed partial class ZnodeModel
 {
-    /// <summary>Returns whether a hard quota refuses a change. The state before the transaction decides.</summary>
+    /// <summary>
+    /// Returns whether adding the given znode count and bytes would exceed a hard quota. Usage is taken from before the transaction, so
+    /// earlier operations of the same multi do not count.
+    /// </summary>
     private bool ExceedsQuota(in RequestContext requester, string path, int count, int bytes)
     {
         var before = new Zxid(requester.Zxid.Value - 1);
@@ -17,7 +20,7 @@ internal sealed partial class ZnodeModel
             change != 0 && NumberIn(limits, limit) is >= 0 and var most && NumberIn(stats, used) + change > most;
     }
 
-    /// <summary>Adds a change of a znode to the stats of its quota.</summary>
+    /// <summary>Adds the given changes in znode count and bytes to the usage of the quota that covers the given path, if any.</summary>
     private void Charge(string path, int count, int bytes)
     {
         if (QuotaOf(path, Zxid) is { } quota && Current(quota + PathRules.QuotaStats) is { } stats)
@@ -39,7 +42,9 @@ internal sealed partial class ZnodeModel
     private void PutStats(string path, long count, long bytes) =>
         Put(path, Current(path)! with { Data = Encoding.UTF8.GetBytes(FormattableString.Invariant($"count={count},bytes={bytes}")) });
 
-    /// <summary>Returns the parent of the limits znode of the nearest quota at or above a path, or null.</summary>
+    /// <summary>
+    /// Finds the nearest quota set on the given path or an ancestor, and returns its path under /zookeeper/quota, or null.
+    /// </summary>
     private string? QuotaOf(string path, Zxid at)
     {
         if (Find(PathRules.Quota, at)!.Children.IsEmpty)

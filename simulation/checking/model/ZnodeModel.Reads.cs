@@ -1,9 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Reads at any zxid. The checks have the same order as in ZooKeeper (kernel/docs/semantics.md#order-of-checks).</summary>
+/// <summary>
+/// The part of the model that answers reads, as of any zxid. It checks for errors in the same order as ZooKeeper
+/// (kernel/docs/semantics.md#order-of-checks).
+/// </summary>
 internal sealed partial class ZnodeModel
 {
-    /// <summary>Returns the expected reply to a read at a zxid, or null if the model expects none in particular.</summary>
+    /// <summary>Returns the expected reply to the given read at the given zxid, or null if the model does not predict this reply.</summary>
     /// <param name="request">The read request.</param>
     /// <param name="at">The zxid in the header of the reply.</param>
     /// <param name="session">The session whose znodes getEphemerals returns.</param>
@@ -26,7 +29,8 @@ internal sealed partial class ZnodeModel
     private static string Shown(ProvenIdentity proof) => $"{proof.Scheme}:{(proof.Scheme == "digest" ? proof.Id.Split(':')[0] : proof.Id)}";
 
     /// <summary>
-    /// Returns a string as the client decodes it after the server echoes it. Each surrogate becomes three invalid UTF-8 bytes.
+    /// Returns the given string as the client decodes it after the server has echoed it. The server encodes each surrogate as three bytes
+    /// that are invalid UTF-8, so the client sees three replacement characters.
     /// </summary>
     private static string Echoed(string text) => text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
         ? string.Concat(text.Select(static unit => char.IsSurrogate(unit) ? "\ufffd\ufffd\ufffd" : unit.ToString()))

@@ -1,16 +1,19 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Writes of clients. The checks have the same order as in ZooKeeper (kernel/docs/semantics.md#order-of-checks).</summary>
+/// <summary>
+/// The part of the model that executes client writes. It checks for errors in the same order as ZooKeeper
+/// (kernel/docs/semantics.md#order-of-checks).
+/// </summary>
 internal sealed partial class ZnodeModel
 {
     private const long TtlMax = (1L << 40) - 1;
 
-    /// <summary>The reserved share of each limit, in 64ths.</summary>
+    /// <summary>The share of each tree size limit, in 64ths, that is reserved for small ephemeral and container znodes.</summary>
     private const int WholeReserve = 2;
 
-    private Undo? _undo;   // during a multi
+    private Undo? _undo;   // the undo log of the multi being executed; null outside a multi
 
-    /// <summary>The entry that contains a request, with its zxid and time.</summary>
+    /// <summary>The context in which a write executes: its log entry, its zxid, and whether it is part of a multi.</summary>
     private readonly record struct RequestContext(CommittedEntry Entry, Zxid Zxid, bool InMulti)
     {
         public bool Has(ReplicatedSettings rule) => (Entry.Rules & rule) != 0;
@@ -31,8 +34,8 @@ internal sealed partial class ZnodeModel
     }
 
     /// <summary>
-    /// Executes all operations or none. If an operation fails, all results are errors, although the header says Ok
-    /// (kernel/docs/protocol.md#multi-results).
+    /// Executes a multi atomically. If one operation fails, the multi is rolled back and every result becomes an error result, although the
+    /// reply header says Ok (kernel/docs/protocol.md#multi-results).
     /// </summary>
     private Answer PerformAll(in RequestContext requester, Request.Multi multi)
     {
@@ -96,7 +99,7 @@ internal sealed partial class ZnodeModel
     {
         var op = !requester.InMulti ? request.Op : request.Flags switch
         {
-            4 => OpCode.CreateContainer,   // in a multi the flags can change the operation
+            4 => OpCode.CreateContainer,   // inside a multi, the create flags override the opcode (4 means container)
             >= 0 and <= 3 when request.Op == OpCode.CreateTtl => OpCode.Create,
             _ => request.Op,
         };
@@ -165,7 +168,10 @@ internal sealed partial class ZnodeModel
             && !ExceedsQuota(requester, path, 1, length);
     }
 
-    /// <summary>Returns the part of each limit that a znode must leave free (kernel/docs/design/limits.md#the-reserve).</summary>
+    /// <summary>
+    /// Returns how many 64ths of each tree size limit must remain free after a write to such a znode. Small ephemeral znodes may use the
+    /// whole reserve, and small containers half of it (kernel/docs/design/limits.md#the-reserve).
+    /// </summary>
     private static int ClosedSixtyFourths(ZnodeKind kind, long bytes, int ephemeralsOfOwner) => kind switch
     {
         ZnodeKind.Ephemeral when bytes <= 4096 && ephemeralsOfOwner <= 64 => 0,
@@ -183,7 +189,7 @@ internal sealed partial class ZnodeModel
         bool IsWithin(long amount, long limit) => limit - amount >= (Int128)limit * closedSixtyFourths / 64;
     }
 
-    /// <summary>Returns a list as the server stores it, or null if it is not valid or too large.</summary>
+    /// <summary>Returns the given ACL as the server stores it, or null if it is invalid or too large.</summary>
     private Acl? Stored(in RequestContext requester, Acl? given) =>
         AccessRules.Stored(given, requester.Entry.ProvenIdentities, requester.Entry.Rules) is { } acl
         && (acl == Acl.Open || acl.Bytes <= _limits.BytesPerAcl) && Math.Max(given!.Items.Count, acl.Items.Count) <= _limits.AclEntries

@@ -1,21 +1,23 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// A simple model of ZooKeeper, without regard to speed or memory. Its dictionaries hold immutable values with their versions at each zxid.
-/// It applies the log entries in order and returns the expected reply to each, and to a read at any zxid.
+/// A reference model of ZooKeeper, written for simplicity rather than speed. It applies the log entries in order and returns the expected
+/// reply to each. It keeps every past version of each znode and session, so it can also answer a read at any zxid.
 /// </summary>
 /// <remarks>
-/// The model has no members, connections or elections, and shares no code with the kernel's tree and state machine. It returns null for
-/// /zookeeper/config, whose data the servers write themselves.
+/// The model has no members, connections or elections, and shares no code with the kernel's tree and state machine. It does not predict
+/// reads of /zookeeper/config, whose data the servers write themselves.
 /// </remarks>
 internal sealed partial class ZnodeModel
 {
     private readonly Dictionary<string, VersionChain<Znode>> _znodes = [];
     private readonly Dictionary<SessionId, VersionChain<ModelSession>> _sessions = [];
     private readonly List<ZnodeChange> _changes = [];
-    private readonly Dictionary<Acl, int> _aclUses = [];   // an unused ACL counts against the limits until its transaction ends
+    // The number of znodes that use each ACL. An ACL whose count drops to zero is removed only when the next entry is applied, because it
+    // counts against the size limits until the current transaction ends.
+    private readonly Dictionary<Acl, int> _aclUses = [];
     private ReplicatedLimits _limits = new(int.MaxValue, int.MaxValue, int.MaxValue, int.MaxValue, long.MaxValue,
-        int.MaxValue, int.MaxValue, long.MaxValue, int.MaxValue);   // until the log sets them
+        int.MaxValue, int.MaxValue, long.MaxValue, int.MaxValue);   // unlimited until a Limits entry is applied
     private int _openSessions, _count;
     private long _bytes;
 
@@ -27,13 +29,15 @@ internal sealed partial class ZnodeModel
         Put(PathRules.Config, new() { Aversion = -1, Acl = new([new(Permissions.Read, "world", "anyone")]) });
     }
 
-    /// <summary>The number of the first sequential znode in a container.</summary>
+    /// <summary>The sequence number that a new container gives to its first sequential child.</summary>
     public int FirstSequenceNumber { get; set; }
 
-    /// <summary>Whether an entry has stopped all changes of znodes and sessions.</summary>
+    /// <summary>
+    /// Whether a StopWrites entry has been applied, after which entries that would change znodes or sessions are skipped.
+    /// </summary>
     public bool WritesAreStopped { get; set; }
 
-    /// <summary>The last zxid used.</summary>
+    /// <summary>The zxid after the last applied entry.</summary>
     public Zxid Zxid { get; private set; }
 
     /// <summary>All changes that can trigger watches, in order.</summary>
@@ -51,8 +55,8 @@ internal sealed partial class ZnodeModel
     }
 
     /// <summary>
-    /// Returns the zxid just before the first change to a znode or its child list at or after <paramref name="from"/>, or the last zxid if
-    /// there is no such change.
+    /// Returns the last zxid through which the given znode and its child list stay unchanged, considering only changes at or after
+    /// <paramref name="from"/>. Returns the current zxid if there is no such change.
     /// </summary>
     public Zxid UnchangedThrough(string path, Zxid from)
     {
@@ -69,7 +73,7 @@ internal sealed partial class ZnodeModel
     public ModelSession? FindSession(SessionId id, Zxid at) => _sessions.GetValueOrDefault(id).At(at);
 
     /// <summary>Applies the next entry.</summary>
-    /// <returns>The expected reply, or null if there is none or the model expects none in particular.</returns>
+    /// <returns>The expected reply, or null if the entry has no reply or the model does not predict it.</returns>
     public Answer? Apply(CommittedEntry entry)
     {
         foreach (var (acl, uses) in _aclUses)
@@ -78,8 +82,8 @@ internal sealed partial class ZnodeModel
         switch (entry.Kind)
         {
             case CommandKind.NoOp:
-                // If the clock reads July 2026 or later, it determines a new cluster's first zxid counter
-                // (kernel/docs/design/statemachine.md#the-first-term).
+                // A term's zxid counter starts at 0, except that a new cluster derives its first counter from the clock, if that reads July
+                // 2026 or later (kernel/docs/design/statemachine.md#the-first-term). The model then adopts the entry's counter.
                 Zxid = new(entry.Term, Zxid == Zxid.Zero && entry.Time.Milliseconds > 1_782_864_000_000 ? entry.Zxid.Counter : 0);
                 return null;
             case CommandKind.Limits:
@@ -107,15 +111,15 @@ internal sealed partial class ZnodeModel
             case CommandKind.Write or CommandKind.CloseSession:
                 return IsNext(entry, out var refusal) ? Perform(entry, Take()) : refusal;
             default:
-                // Internal entries of the members. Clients can see at most their zxid.
+                // The remaining kinds are internal to the cluster. Clients can observe only their effect on the zxid, so just adopt that.
                 Zxid = entry.Zxid;
                 return null;
         }
     }
 
     /// <summary>
-    /// Rolls the tree back to <paramref name="copied"/>, and deletes its ephemerals at <paramref name="deletions"/>. No session is open, so
-    /// no watch fires.
+    /// Models a restore from a backup: rolls the tree back to zxid <paramref name="copied"/>, and deletes the backup's ephemeral znodes at
+    /// zxid <paramref name="deletions"/>. No session is open, so no watch fires.
     /// </summary>
     public void Restore(Zxid copied, Zxid deletions)
     {
@@ -128,7 +132,10 @@ internal sealed partial class ZnodeModel
         CollectionsMarshal.SetCount(_changes, changes);
     }
 
-    /// <summary>Forgets a session that ZooKeeper did not know, and its ephemerals. No transaction deletes them.</summary>
+    /// <summary>
+    /// Removes the given session and its ephemeral znodes without consuming a zxid or firing watches. This models an import, which drops
+    /// ephemeral znodes whose session is unknown to ZooKeeper.
+    /// </summary>
     public void LeaveOut(SessionId session)
     {
         var changes = _changes.Count;
@@ -138,14 +145,19 @@ internal sealed partial class ZnodeModel
         CollectionsMarshal.SetCount(_changes, changes);
     }
 
-    /// <summary>Forgets which containers an expiry has emptied. ZooKeeper's files do not record that.</summary>
+    /// <summary>
+    /// Clears <c>EmptiedByExpiry</c> on all containers. ZooKeeper's file format cannot store it, so a migration through that format loses
+    /// it.
+    /// </summary>
     public void ForgetExpiries()
     {
         foreach (var path in _znodes.Keys.Where(path => Current(path)?.EmptiedByExpiry is not null).ToList())
             Put(path, Current(path)! with { EmptiedByExpiry = null });
     }
 
-    /// <summary>Gives the root the data that one of ZooKeeper's servers had, without a transaction.</summary>
+    /// <summary>
+    /// Sets the root znode's data to the value imported from a ZooKeeper server, without consuming a zxid or changing the version.
+    /// </summary>
     public void AdoptRootData(byte[] data) => Put(PathRules.Root, Current(PathRules.Root)! with { Data = data });
 
     private Znode? Current(string path) => _znodes.GetValueOrDefault(path.Length == 0 ? PathRules.Root : path)?.Value;
@@ -171,8 +183,8 @@ internal sealed partial class ZnodeModel
     }
 
     /// <summary>
-    /// Returns whether an entry is executed: it must be the next one of its session's current attachment
-    /// (kernel/docs/design.md#the-apply-rule).
+    /// Returns whether the given write must be executed, which requires the session's current attachment and next sequence number
+    /// (kernel/docs/design.md#the-apply-rule). If so, advances the sequence number.
     /// </summary>
     private bool IsNext(CommittedEntry entry, out Answer? refusal)
     {
@@ -219,8 +231,8 @@ internal sealed partial class ZnodeModel
     }
 
     /// <summary>
-    /// Deletes an expired container or TTL znode. The leader proposes this, and the time of the entry decides whether the znode may still
-    /// be deleted.
+    /// Applies the leader's proposal to delete an unused container or expired TTL znode. Eligibility is checked again here, using the
+    /// entry's timestamp, because the znode may have changed since the proposal.
     /// </summary>
     private Answer DeleteContainer(string path, WallTime time, Zxid zxid)
     {
@@ -242,7 +254,7 @@ internal sealed partial class ZnodeModel
         _sessions[id] = new(Zxid, session, _sessions.GetValueOrDefault(id));
     }
 
-    /// <summary>Changes a znode. All changes go through this method, which also updates the versions and the sums.</summary>
+    /// <summary>Stores a new version of a znode (null deletes it), and updates the undo log and the usage totals.</summary>
     private void Put(string path, Znode? znode)
     {
         var before = _znodes.GetValueOrDefault(path);

@@ -1,21 +1,23 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the healed phase, in which no fault is left, but no disk is repaired. While the clients work, each member that can start
-/// must catch up and serve a new client. Then a bare majority must serve with the leader cut off, which shows that each remaining voter
-/// counts toward the quorum.
+/// Runs and checks the healed phase of a simulation, in which all faults have ended but corrupt disks are left as they are. Under client
+/// load, each member that can start must catch up and serve a new client. Then the leader is cut off and a bare majority must keep serving,
+/// which proves that each remaining voter counts toward the quorum.
 /// </summary>
 internal sealed class Availability(World world) : Checker
 {
     /// <summary>
-    /// A member may finish a snapshot transfer that was in flight, and then need a newer snapshot. A third means that catch-up keeps
-    /// restarting.
+    /// The most snapshots that a member may install from one leader after all faults have ended. It may finish a transfer that was in
+    /// flight, and then need a newer snapshot. A third means that catch-up keeps restarting.
     /// </summary>
     private const int SnapshotsMax = 2;
 
     private const int ClientBytesMin = 32 << 10;
 
-    /// <summary>The number under which the diagram records the partition. The faults of the scenario count from 0.</summary>
+    /// <summary>
+    /// The fault number of this checker's partition in the run's diagram. It is negative because the scenario's faults count from 0.
+    /// </summary>
     private const int PartitionNumber = -1;
 
     /// <summary>
@@ -23,15 +25,17 @@ internal sealed class Availability(World world) : Checker
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
-    private readonly int[] _snapshots = new int[world.Scenario.Servers];   // installed under the present leader
+    private readonly int[] _snapshots = new int[world.Scenario.Servers];   // for each member, snapshots installed under the current leader
     private Membership _membership = Membership.Empty;
     private int _newClients;
     private bool _isPartitioned;
 
-    /// <summary>The last time at which this phase kept voters cut off.</summary>
+    /// <summary>When the partition created by this checker ended, or the current time while it is still in place.</summary>
     public TrueTime LastFault { get => _isPartitioned ? world.Now : field; private set; }
 
-    /// <summary>Returns whether a server must serve clients: it is a current member, can start, and has that member's disk id.</summary>
+    /// <summary>
+    /// Returns whether the given server is expected to serve clients: it can start, and the membership lists it with its current disk.
+    /// </summary>
     public bool MustServe(MemberComputer server)
     {
         if (server.IsGivenUp || _membership.Find(server.Id) is not { } listed)
@@ -41,8 +45,8 @@ internal sealed class Availability(World world) : Checker
     }
 
     /// <summary>
-    /// Runs the healed phase, except for the final wait for convergence. The calm must have ended with a leader. Returns false after a
-    /// violation.
+    /// Runs the healed phase, except for the final wait for convergence. The preceding calm phase must have ended with a leader. Returns
+    /// false if a violation was found.
     /// </summary>
     public bool Run()
     {
@@ -71,8 +75,8 @@ internal sealed class Availability(World world) : Checker
     }
 
     /// <summary>
-    /// Partitions off as many voters as the quorum can spare, and checks that the rest still serve. The leader goes first, then the core
-    /// members, which the calm phase has already tested.
+    /// Cuts off as many voters as the quorum can spare, and checks that the rest still serve clients. The leader is chosen first, then the
+    /// core members (the majority that the calm phase has already tested), so that the other voters have to form the quorum.
     /// </summary>
     private bool ServeWithBareMajority()
     {
@@ -119,7 +123,7 @@ internal sealed class Availability(World world) : Checker
     private bool ServeNewClients(IReadOnlyList<MemberComputer> servers, string situation)
     {
         if (world.Actors.Count == 0)
-            return true;   // new clients run on an existing client's machine
+            return true;   // skip the check: a new client needs an existing client's machine to run on
         var began = world.Now;
         var clients = servers.Where(MustServe).Where(HasRoom).Select(server => (Server: server, Computer: StartNewClient(server))).ToList();
         var unserved = clients.Where(client => MustServe(client.Server) && !client.Computer.IsFinished).Select(static it => it.Server);
@@ -134,11 +138,16 @@ internal sealed class Availability(World world) : Checker
         return world.Checkers.Violation is null;
     }
 
-    /// <summary>Returns whether the limits of a server admit one more client, whatever the clients of the scenario do.</summary>
+    /// <summary>
+    /// Returns whether the given server's limits leave capacity for one more client, even if all of the scenario's clients connect to it.
+    /// </summary>
     private bool HasRoom(MemberComputer server) =>
         server.Limits.Connections > world.Actors.Count && server.Limits.ClientBytes >= ClientBytesMin;
 
-    /// <summary>Starts a client process on the first client's machine, numbered above all fleet processes and witnesses.</summary>
+    /// <summary>
+    /// Starts a client that connects only to the given server. It runs on the first client's machine, with a client number high enough not
+    /// to collide with fleet processes or witnesses.
+    /// </summary>
     private ActorComputer StartNewClient(MemberComputer server)
     {
         var host = world.Actors[0];

@@ -1,15 +1,21 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// Computes all liveness deadlines (docs/liveness.md), and checks the properties that depend only on them. Conditions and limits derive
-/// from the scenario and the simulator's own observations. A server's self-reported state can only tighten them.
+/// Computes all liveness deadlines (docs/liveness.md), and checks the properties that need nothing but these deadlines. The deadlines and
+/// their preconditions come from the scenario and the simulator's own observations. A server's self-reported state can only shorten a
+/// deadline, so a buggy server cannot excuse itself.
 /// </summary>
 internal sealed class Liveness(World world) : MemberChecker
 {
-    /// <summary>How many election timeouts a delay may keep a member's timeout raised, and how many times it may double it.</summary>
+    /// <summary>
+    /// Bounds on the adaptive election timeout: how long it may stay raised after a delay (in configured election timeouts), and how many
+    /// times it may double.
+    /// </summary>
     private const int MemoryTimeouts = 66, Doublings = 3;
 
-    /// <summary>The election timeouts allowed for an election: up to three before a member starts it, and three for a retry.</summary>
+    /// <summary>
+    /// The time allowed for electing a leader, in election timeouts: three until a member starts the election, and three for a retry.
+    /// </summary>
     private const int ElectionTimeouts = 6;
 
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -19,23 +25,30 @@ internal sealed class Liveness(World world) : MemberChecker
 
     private readonly List<TouchReport> _touches = [];
     private readonly Settings _settings = world.Scenario.Settings;
-    private readonly TrueTime[,] _heard = new TrueTime[world.Scenario.Servers, world.Scenario.Servers];   // by receiver and sender
+    // when a replication message was last read, indexed by receiver and sender
+    private readonly TrueTime[,] _heard = new TrueTime[world.Scenario.Servers, world.Scenario.Servers];
     private readonly TrueTime[] _leftOutAt = new TrueTime[world.Scenario.Servers];
     private readonly LastSeen[] _last = new LastSeen[world.Scenario.Servers];
     private readonly TrueTime[] _raisedUntil = new TrueTime[Doublings];
     private (Term Term, TrueTime At) _firstElection;
     private TrueTime _roleChangedAt, _installedAt, _disturbedAt, _obstructedAt, _ledAt, _normalAt, _stalledSince = TrueTime.Never;
-    private TimeSpan _electionTimeout;   // the longest in the majority since it last had a leader
+    private TimeSpan _electionTimeout;   // the longest election timeout in the healthy majority since it last had a leader
     private LogIndex _committed;
     private long _lostFrames, _load, _demand;
 
     /// <summary>Whether the calm phase must continue because some required progress is still outstanding.</summary>
     public bool IsPending { get; private set; }
 
-    /// <summary>The worst-case latency of one hop: the longest observed network transit, wait for a busy member and disk request.</summary>
+    /// <summary>
+    /// The worst-case latency of one message hop: the sum of the longest network transit, the longest wait for a busy member, and the
+    /// longest disk request observed so far.
+    /// </summary>
     public TimeSpan Hop => world.Network.LongestTransit + world.Members.Max(static it => it.LongestWait + it.Disk.LongestRequest);
 
-    /// <summary>The time allowed for the core to converge. Each election may wait for two raised timeouts.</summary>
+    /// <summary>
+    /// The time within which the core (the majority that is healthy in the calm phase) must converge. It is extended while election
+    /// timeouts may be raised, because each election can then wait for two raised timeouts.
+    /// </summary>
     public TimeSpan RestLimit => world.Scenario.Calm + 6 * (AllowedTimeout - _settings.ElectionTimeout);
 
     /// <summary>The minimum length of the calm phase. A long calm allows raised election timeouts to return to normal.</summary>
@@ -50,20 +63,23 @@ internal sealed class Liveness(World world) : MemberChecker
 
     private TimeSpan Memory => OnAnyClock(MemoryTimeouts * _settings.ElectionTimeout) + Second;
 
-    /// <summary>The longest election timeout that the recent delays and elections justify.</summary>
+    /// <summary>The longest election timeout that a member may currently use, given the recent delays and elections.</summary>
     private TimeSpan AllowedTimeout => _settings.ElectionTimeout * (1 << _raisedUntil.Count(until => until > world.Now));
 
     /// <summary>
-    /// Returns the time limit for expiring a session whose timer runs for the given span. Only time with a working leader counts.
+    /// Returns the time within which the leader must expire a session whose expiry timer is set to the given span. Only time with a working
+    /// leader counts toward the limit.
     /// </summary>
     /// <remarks>
-    /// After a pause, the leader drains its sockets twice for up to a second each. A leadership transfer also delays its entries.
+    /// The margin allows for a leader that drains its sockets after a pause (twice, for up to a second each), and for a leadership transfer
+    /// that delays the expiry entry.
     /// </remarks>
     public TimeSpan ExpiryLimit(TimeSpan span) => OnAnyClock(span + 2 * Second + 2 * _settings.ElectionTimeout) + Slack;
 
     /// <summary>
-    /// Returns since when a member has been connected to a working leader without a disturbance: a change of roles or of the connected
-    /// members, a lost frame, or a failpoint. Returns never if it is not, and in worlds whose members change.
+    /// Returns the time since which the given member has been settled: connected to a working leader, with no change of roles or
+    /// connectivity, no lost frame and no failpoint. Returns <c>TrueTime.Never</c> if the member is not settled, or if the scenario changes
+    /// the membership.
     /// </summary>
     public TrueTime SettledSince(MemberComputer member)
     {
@@ -75,21 +91,27 @@ internal sealed class Liveness(World world) : MemberChecker
             ? TrueTime.Later(_disturbedAt, TrueTime.Later(_roleChangedAt, world.QuorumHealth.ChangedAt)) : TrueTime.Never;
     }
 
-    /// <summary>Returns whether a member has been settled for so long that its leader has answered its touch reports.</summary>
+    /// <summary>
+    /// Returns whether the given member has been connected to a working leader for so long that its touch reports must have been answered.
+    /// It then may not close client connections for lack of a leader.
+    /// </summary>
     public bool MustKeepConnections(MemberComputer member) =>
         SettledSince(member) + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.ElectionTimeout) + 20 * Hop < world.Now;
 
-    /// <summary>Returns whether a member was settled so recently that it may not yet disconnect clients for lack of a leader.</summary>
+    /// <summary>
+    /// Returns whether it is too early for the given member, which still had a working leader at <paramref name="settledAt"/>, to
+    /// disconnect its clients for lack of a leader.
+    /// </summary>
     /// <remarks>
-    /// It waits at least two election timeouts for a leader, and for the response to a touch report. That report may already have been in
-    /// flight for its own round trip and two confirmation rounds.
+    /// A member must wait at least two election timeouts for a leader, or for the response to a touch report. The six hops allow for a
+    /// report that was already in flight, for its own round trip and two confirmation rounds.
     /// </remarks>
     public bool MustAwaitLeader(MemberComputer member, TrueTime settledAt) =>
         OnAnyClock(world.Now - settledAt + 6 * Hop) < 2 * member.Settings.ElectionTimeout;
 
     /// <summary>
-    /// Returns whether a server may touch the session of a connection: it has not throttled the connection for too long, and the client
-    /// is not frozen.
+    /// Returns whether a server may still keep the session of the given throttled connection alive on the client's behalf. It may not if
+    /// the throttling has lasted too long, or if the client has stopped reading its replies.
     /// </summary>
     public bool MayKeepAlive(ClientLink link) =>
         link.IsKeptAlive && link.UnreadFor <= OnAnyClock(link.UnreadForMax)
@@ -108,7 +130,8 @@ internal sealed class Liveness(World world) : MemberChecker
             world.HistoryCheckers.Expiry.PingArrived(link, ReportedBy, leader =>
                 leader == world.Leader?.Id && SettledSince(member) + Slack <= at && link.ClosedAt > ReportedBy());
 
-        // A touch report may wait for the previous report, which is repeated after a third of the shortest session timeout.
+        // A follower's touch report may have to wait for its previous report, which is retransmitted after a third of the minimum session
+        // timeout.
         TrueTime ReportedBy() => at + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.HeartbeatInterval) + 10 * Hop;
     }
 
@@ -148,7 +171,7 @@ internal sealed class Liveness(World world) : MemberChecker
 
     public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes) => CountLoad();
 
-    /// <summary>Records a report of a touch in the inbox of a leader.</summary>
+    /// <summary>Records that a follower's touch report for the given session has arrived in the leader's inbox.</summary>
     private void TouchReported(SessionId session, MemberComputer leader, MemberComputer from)
     {
         world.HistoryCheckers.Expiry.TouchReported(session, mayBeLate: SettledSince(from) + Second > world.Now);
@@ -157,7 +180,8 @@ internal sealed class Liveness(World world) : MemberChecker
     }
 
     /// <summary>
-    /// Records that a member read a peer frame. A long gap between leader and follower justifies a longer election timeout.
+    /// Records that a member read a peer frame. After a long silence between leader and follower, members are allowed to raise their
+    /// election timeouts.
     /// </summary>
     private void FrameRead(MemberComputer member, ServerId from, PeerKind kind)
     {
@@ -165,7 +189,8 @@ internal sealed class Liveness(World world) : MemberChecker
             world.HistoryCheckers.Expiry.ClientsWait();
         if (kind is not (PeerKind.Append or PeerKind.Heartbeat or PeerKind.AppendResponse or PeerKind.HeartbeatResponse))
             return;
-        // A leader outside the majority that a member can still hear prevents the others from electing a new one.
+        // While a member of the healthy majority still hears a leader outside that majority, no new leader can be elected, so restart the
+        // election deadline.
         if (kind is PeerKind.Append or PeerKind.Heartbeat && !world.QuorumHealth.IsInMajority(world.Members[world.NodeOf(from)]))
             _obstructedAt = world.QuorumHealth.IsInMajority(member) ? world.Now : _obstructedAt;
         ref var heard = ref _heard[member.Node, world.NodeOf(from)];
@@ -186,7 +211,7 @@ internal sealed class Liveness(World world) : MemberChecker
             world.Checkers.Report("CloseReply", $"Member {member.Id} drops {link.Client.Name} without the reply to its closeSession.");
     }
 
-    /// <summary>Checks the decision of a leader to close a session.</summary>
+    /// <summary>Checks that a leader's decision to expire the given session is not premature.</summary>
     public override void SessionTimedOut(MemberComputer leader, SessionId session)
     {
         var expiry = world.HistoryCheckers.Expiry;
@@ -198,7 +223,9 @@ internal sealed class Liveness(World world) : MemberChecker
             TrueTime.Later(member.ClientsWaitSince, SettledSince(member)) + Slack <= world.Now;
     }
 
-    /// <summary>Records that a member has ended a batch.</summary>
+    /// <summary>
+    /// Records whether the member is keeping clients waiting, and starts the commit stall timer if it leads with uncommitted entries.
+    /// </summary>
     public override void BatchEnded(MemberComputer member)
     {
         if (member.ClientsWaitSince != TrueTime.Never)
@@ -207,7 +234,10 @@ internal sealed class Liveness(World world) : MemberChecker
             _stalledSince = TrueTime.Earlier(_stalledSince, world.Now);
     }
 
-    /// <summary>Records a frame to another member. A pre-vote in the first term shows a failed election.</summary>
+    /// <summary>
+    /// Counts a peer frame as load. A pre-vote sent in the term of the first election means that this election has failed, so members are
+    /// then allowed to raise their election timeouts.
+    /// </summary>
     public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         _load += 1 + frame.Length / 1024;
@@ -215,7 +245,7 @@ internal sealed class Liveness(World world) : MemberChecker
             Justify(_settings.ElectionTimeoutMax);
     }
 
-    /// <summary>Counts a disk request as one unit of load, the same as a peer frame or a kilobyte of its payload.</summary>
+    /// <summary>Adds one unit of load for a disk request. A peer frame also counts as one unit, plus one per kilobyte.</summary>
     public void CountLoad() => _load++;
 
     /// <summary>Counts a client request or reply. Client traffic raises the load that members are allowed to generate.</summary>
@@ -225,7 +255,8 @@ internal sealed class Liveness(World world) : MemberChecker
     public override void Became(ServerId member, Role role, Term term, ServerId leader)
     {
         ref var last = ref _last[world.NodeOf(member)];
-        last.Led = last.HadLeader || leader != default ? world.Now : last.Led;   // a failed election does not end a time without a leader
+        // Update only if the member had or now has a leader, so that a failed election does not restart the leaderless period.
+        last.Led = last.HadLeader || leader != default ? world.Now : last.Led;
         (_roleChangedAt, last.HadLeader) = (world.Now, leader != default);
         if (_firstElection == default && role == Role.Candidate)
             _firstElection = (term, world.Now);
@@ -290,7 +321,8 @@ internal sealed class Liveness(World world) : MemberChecker
             since = TrueTime.Later(since, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
         foreach (var member in majority)
         {
-            // A leader accepts no non-members during a reconfig, so a removed observer has no leader until the change is complete.
+            // A leader accepts no non-members during a reconfig, so a removed observer has no leader until the reconfig completes. Its
+            // election deadline starts only then.
             if (world.Leader?.Server!.Membership is { IsJoint: true } joint && joint.Find(member.Id) is null)
                 _leftOutAt[member.Node] = now;
             var due = TrueTime.Later(since, _leftOutAt[member.Node]);
@@ -304,8 +336,8 @@ internal sealed class Liveness(World world) : MemberChecker
     }
 
     /// <summary>
-    /// Updates the timeout used for the election deadline: the longest in the majority, capped at the allowed timeout. It never shrinks
-    /// while there is no leader.
+    /// Updates the election timeout on which the deadline for electing a leader is based: the longest of any member of the healthy
+    /// majority, capped at <c>AllowedTimeout</c>. It never shrinks while there is no leader.
     /// </summary>
     private void TrackElectionTimeout(MemberComputer[] majority, bool hasLeader)
     {
@@ -330,7 +362,10 @@ internal sealed class Liveness(World world) : MemberChecker
             Demand("RaisedTimeout", SettledSince(member), Slack, member, "keeps a raised election timeout, but has seen no such delay");
     }
 
-    /// <summary>Checks that the last second's load does not keep exceeding a budget for heartbeats, client requests and sessions.</summary>
+    /// <summary>
+    /// Checks that the members' network and disk load does not stay above what heartbeats, client requests and open sessions explain. Each
+    /// call covers the last second.
+    /// </summary>
     private void InspectLoad(TrueTime now, TimeSpan limit)
     {
         var heartbeats = world.Members.Max(static member => Second / member.Settings.HeartbeatInterval);
@@ -343,7 +378,8 @@ internal sealed class Liveness(World world) : MemberChecker
     }
 
     /// <summary>
-    /// Reports a violation if required progress has been outstanding beyond the limit. Returns whether it is outstanding.
+    /// Reports a violation of the given property if more than <paramref name="limit"/> has passed after <paramref name="since"/>. Returns
+    /// whether the deadline is running, which it is unless <paramref name="since"/> is <c>TrueTime.Never</c>.
     /// </summary>
     private bool Demand(string property, TrueTime since, TimeSpan limit, MemberComputer member, string what, ClientLink? link = null)
     {
@@ -361,6 +397,6 @@ internal sealed class Liveness(World world) : MemberChecker
             _raisedUntil[doublings] = world.Now + Memory;
     }
 
-    /// <summary>Lengthens a span to allow for the largest drift that any member's clock has had.</summary>
+    /// <summary>Lengthens the given duration to allow for the largest drift that any member's clock has had.</summary>
     private TimeSpan OnAnyClock(TimeSpan span) => span / (1 - world.Members.Max(static member => member.Clock.LargestDrift) / 1e6);
 }

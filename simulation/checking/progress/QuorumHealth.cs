@@ -1,31 +1,37 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The simulator's view of cluster health: which voters are a healthy majority, and which members a working leader can reach. They are
-/// connected in both directions, with disks at full speed. If the membership changes, any server may be a voter, so all are needed except
-/// for the <see cref="AbsentServers"/>.
+/// The simulator's view of cluster health: which voters form a healthy majority, and which members a working leader can reach. Members
+/// count only if they are connected in both directions and their disks run at full speed. In scenarios that change the membership, any
+/// server may be a voter, so a majority requires all servers except the <see cref="AbsentServers"/>.
 /// </summary>
 internal sealed class QuorumHealth(World world)
 {
-    /// <summary>The highest frame loss, per million, at which progress is still demanded.</summary>
+    /// <summary>The highest frame loss rate, in parts per million, at which the cluster is still required to make progress.</summary>
     private const int LossMax = 1000;
 
     private uint _majority;   // the majority as a bit mask by node; 0 if there is none
     private UInt128 _led;     // a working leader and the members that it can reach, as a bit mask
     private TimeSpan _ledBefore;
 
-    /// <summary>The time since which the same majority has been healthy, or never if there is none.</summary>
+    /// <summary>
+    /// The time since which the same majority has been healthy, or <c>TrueTime.Never</c> if there is no healthy majority.
+    /// </summary>
     public TrueTime Since { get; private set; } = TrueTime.Never;
 
     public TrueTime ElectedAt { get; set; }
 
-    /// <summary>The time at which the members that a working leader can reach have last changed.</summary>
+    /// <summary>When the set of members that a working leader can reach last changed.</summary>
     public TrueTime ChangedAt { get; private set; }
 
-    /// <summary>The total time with a working leader. A fault pauses this clock, but does not reset it.</summary>
+    /// <summary>
+    /// The total time for which the cluster has had a working leader. It stops advancing while there is none, but is never reset.
+    /// </summary>
     public TimeSpan LedTime => _ledBefore + (_led == 0 ? TimeSpan.Zero : world.Now - ChangedAt);
 
-    /// <summary>Returns whether a member is a healthy leader that can reach a majority, or is reached by it.</summary>
+    /// <summary>
+    /// Returns whether the given member is the working leader (a healthy leader that can reach a majority) or is connected to it.
+    /// </summary>
     public bool IsLed(MemberComputer member) => (_led >> member.Node & 1) != 0;
 
     /// <summary>Returns whether a member belongs to the healthy majority.</summary>
@@ -34,7 +40,7 @@ internal sealed class QuorumHealth(World world)
     private bool IsProgressPossible =>
         (world.Scenario.Network.Loss <= LossMax || world.Phase >= Phase.Calm) && world.FaultAtlas.Loss is null;
 
-    /// <summary>Looks for the majority again, after a member, a role, a disk or a link has changed.</summary>
+    /// <summary>Recomputes the healthy majority. Call it after any change to a member, role, disk or link.</summary>
     public void Update()
     {
         var connected = ConnectedVoters();
@@ -47,15 +53,15 @@ internal sealed class QuorumHealth(World world)
     }
 
     /// <summary>
-    /// Returns a bit mask of the working leader and the members that it reaches, or 0 without a majority. Members with an enabled failpoint
-    /// are excluded, because it can delay them indefinitely.
+    /// Returns a bit mask of the working leader and the members that it can reach, or 0 if they are not a majority. Members with an enabled
+    /// failpoint are excluded, because a failpoint can delay a member indefinitely.
     /// </summary>
     private UInt128 FindLed(int voters)
     {
         if (world.Leader is not { Switches.IsAnyEnabled: false } leader || !CanVote(leader) || !IsProgressPossible)
             return 0;
         if (world.StoppedWrites.HaveStopped)
-            return 0;   // no leader may serve a client or close a session any more
+            return 0;   // once writes are stopped, no leader may serve clients or expire sessions, so none counts as working
         var led = UInt128.One << leader.Node;
         foreach (var member in world.Members)
             if (member != leader && CanVote(member) && !member.Switches.IsAnyEnabled && world.Network.IsClear(leader.Node, member.Node)
@@ -70,12 +76,13 @@ internal sealed class QuorumHealth(World world)
     private int Unneeded => Outsiders + world.AbsentServers.Count;
 
     /// <summary>
-    /// The number of unwiped servers that appear in neither their own configuration file nor their stored membership. No quorum needs them.
+    /// The number of servers that no quorum needs, because neither their own configuration file nor their stored membership lists them.
+    /// Servers whose disk was wiped are not counted.
     /// </summary>
     private int Outsiders =>
         world.Orchestrator is { } orchestrator ? world.Members.Count(member => orchestrator.HasNoLine(member) && !member.IsWiped) : 0;
 
-    /// <summary>Returns the connected voters of each voter as bit masks. The mask of a voter that is not healthy is 0.</summary>
+    /// <summary>Returns, for each voter, a bit mask of the healthy voters that it can reach. An unhealthy voter's mask is 0.</summary>
     private uint[] ConnectedVoters()
     {
         var voters = world.Scenario.ChangesMembers ? world.Scenario.Servers : world.Scenario.Members;
@@ -100,7 +107,10 @@ internal sealed class QuorumHealth(World world)
         return true;
     }
 
-    /// <summary>Removes the voter with the fewest connections until all others are connected. Returns 0 if too few remain.</summary>
+    /// <summary>
+    /// Finds a fully connected majority by repeatedly dropping the voter with the fewest connections. Returns it as a bit mask, or 0 if too
+    /// few voters remain.
+    /// </summary>
     private uint FindMajority(uint[] connected)
     {
         var group = 0u;

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of convergence. In the calm phase a healthy connected majority comes to rest, whatever the other members do: it has a
-/// leader, its clients have their replies, and its members have applied the same entries. In the healed phase all members do. Only proven
-/// corruption of committed data excuses them.
+/// Checks that the cluster converges. In the calm phase a healthy, connected majority must converge, whatever the other members do: it has
+/// a leader, its clients have their replies, and its members have applied the same entries. In the healed phase all members must converge.
+/// The check is waived if disk faults have provably destroyed committed data.
 /// </summary>
 internal sealed class Rest(World world) : Checker
 {
@@ -23,7 +23,10 @@ internal sealed class Rest(World world) : Checker
             Report("At the end more than one healthy member leads.");
     }
 
-    /// <summary>Reports members first, since their clients may wait for them.</summary>
+    /// <summary>
+    /// Reports a failure to converge, with everything that is still waiting. Members are listed before clients, because a stuck member is
+    /// often why a client waits.
+    /// </summary>
     private void ReportUnrest()
     {
         var members = world.Core.Select(member => Waits.Of(member, world)).OfType<Wait>();

@@ -1,9 +1,10 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of closed connections. A member that has been settled for a while closes a client's connection only for a reason that the
-/// simulator can verify: the client's input, the session's state, or the member's limits. A leader change is not a reason, so the rule
-/// still applies to established connections for a while after the member has lost its leader.
+/// Checks that members do not close client connections without cause. A member that has been settled (connected to a working leader,
+/// without faults) for a while may close a connection only for a reason that the simulator can verify: the client's input, the session's
+/// state, or the member's limits. A leader change is not a reason, so the rule still applies to established connections for a while after
+/// the member has lost its leader.
 /// </summary>
 internal sealed class SpuriousClose(World world) : MemberChecker
 {
@@ -16,7 +17,9 @@ internal sealed class SpuriousClose(World world) : MemberChecker
     private readonly TrueTime?[] _lastSettledAt = new TrueTime?[world.Scenario.Servers];
     private LogIndex _applied;
 
-    /// <summary>Returns whether limits are so low that a well-behaved client can lose its connection to one of them.</summary>
+    /// <summary>
+    /// Returns whether the given limits are so low that a server may disconnect even a well-behaved client for exceeding them.
+    /// </summary>
     public static bool AreLow(Limits limits) => limits.ClientBytes <= 1 << 20 || limits.NotificationsPerTransaction <= 1000
         || limits.NotificationBytesPerTransaction <= 1000 || limits.AclEntriesPerTransaction <= 1000;
 
@@ -57,7 +60,10 @@ internal sealed class SpuriousClose(World world) : MemberChecker
             _attachedAt[entry.Command.Session] = (_attachedAt.GetValueOrDefault(entry.Command.Session).Last, world.Now);
     }
 
-    /// <summary>Samples whether a member is settled. Doing so after every batch would slow down busy runs.</summary>
+    /// <summary>
+    /// Records when the member was last settled (stably connected to a working leader). It samples once per heartbeat interval, because
+    /// checking after every batch would slow down busy runs.
+    /// </summary>
     public override void BatchEnded(MemberComputer member)
     {
         if (world.Now < _nextSampleAt[member.Node])
@@ -87,12 +93,16 @@ internal sealed class SpuriousClose(World world) : MemberChecker
 
     private bool IsSettled(MemberComputer member) => world.Liveness.MustKeepConnections(member) && !IsCatchingUp(member);
 
-    /// <summary>Returns whether a member must still wait for a leader, and has not fallen so far behind as to load a snapshot.</summary>
+    /// <summary>
+    /// Returns whether the given member had a working leader so recently that it must still keep its client connections. A member that has
+    /// released its state to load a snapshot is exempt.
+    /// </summary>
     private bool WasJustSettled(MemberComputer member) =>
         _lastSettledAt[member.Node] is { } at && world.Liveness.MustAwaitLeader(member, at) && !member.Server!.HasReleasedState;
 
     /// <summary>
-    /// Returns whether a member still lacks an entry from before it was settled. <see cref="Availability"/> limits the catch-up time.
+    /// Returns whether the given member has yet to apply an entry that was committed before its connection to the leader became stable.
+    /// <see cref="Availability"/> limits the catch-up time.
     /// </summary>
     private bool IsCatchingUp(MemberComputer member) =>
         _firstAppliedAt.GetValueOrDefault(member.AppliedIndex.Next, TrueTime.Never) < world.Liveness.SettledSince(member);
@@ -108,9 +118,10 @@ internal sealed class SpuriousClose(World world) : MemberChecker
     {
         var member = link.Member;
         if (link.AskedAt == TrueTime.Never)
-            return world.Now - link.AdmittedAt >= member.Settings.HandshakeTimeout / 2;   // on any clock
+            // a handshake timeout; halved to allow for clock drift
+            return world.Now - link.AdmittedAt >= member.Settings.HandshakeTimeout / 2;
         if (link.Handshake is not { } handshake)
-            return true;   // a four-letter word, or not a handshake
+            return true;   // the client sent a four-letter command or an invalid handshake, after which the server closes
         var hasSeenMore = !link.HasReply && handshake.LastZxidSeen > member.BeforeBatch.Zxid;
         return hasSeenMore || link.MayFailLogin || link.HasSentLastRequest || link.IsReadOnly;
     }
@@ -123,7 +134,8 @@ internal sealed class SpuriousClose(World world) : MemberChecker
         var session = link.GrantedSession;
         if (!world.HistoryCheckers.Expiry.IsOpen(session) || _closing.Contains(session))
             return true;
-        // A handshake that its client has abandoned can take effect after a later one.
+        // The session may also have moved to an older connection, because a handshake that the client abandoned can take effect after a
+        // later one.
         var (previous, last) = _attachedAt.GetValueOrDefault(session);
         var otherAttachedAt = link.Handshake!.Session == SessionId.None ? last : previous;
         return otherAttachedAt >= link.AskedAt || world.Network.NewestRequestOfSession.GetValueOrDefault(session, link) != link;

@@ -1,6 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>What the clients of a run achieved during its storm. A run in which they achieve nothing checks little.</summary>
+/// <summary>
+/// How much work the clients of a run completed during the storm (fault injection) phase. A run in which they complete nothing gives the
+/// checkers little to verify.
+/// </summary>
 /// <param name="Writes">The number of successful writes. A multi counts once.</param>
 /// <param name="IsStalled">Whether no write succeeded in the second half of the storm.</param>
 /// <param name="Acquisitions">The number of locks acquired and elections won, or null if no client contends.</param>
@@ -69,14 +72,14 @@ internal sealed class UsefulWorkSummary
 
     public int Runs => _runs.Count;
 
-    /// <summary>The median number of successful writes. There must be a run.</summary>
+    /// <summary>The median number of successful writes per run. At least one run must have been added.</summary>
     public int MedianWrites => _runs.Select(static run => run.Writes).Order().ElementAt(Runs / 2);
 
     public int Stalled => _runs.Count(static run => run.IsStalled);
 
     public void Add(UsefulWork run) => _runs.Add(run);
 
-    /// <summary>Returns the figures for the summary of a campaign, in several lines.</summary>
+    /// <summary>Returns these statistics as several lines for the final report of a multi-seed campaign.</summary>
     public override string ToString()
     {
         var withLocks = _runs.Count(static run => run.Acquisitions is not null);

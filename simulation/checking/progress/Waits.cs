@@ -4,7 +4,8 @@ namespace Quorate.Simulation.Checking;
 internal sealed record Wait(string Text, TrueTime Since);
 
 /// <summary>
-/// Explains liveness failures. It infers what a client is waiting for from its traffic, so the program need not cooperate.
+/// Builds the explanations in liveness failure reports. What a client is waiting for is inferred from its network traffic, so client
+/// programs need no instrumentation.
 /// </summary>
 internal static class Waits
 {
@@ -17,8 +18,8 @@ internal static class Waits
     }
 
     /// <summary>
-    /// Appends to a finding which members are under repair, and which membership each counts votes by. It covers all running members,
-    /// because the one that waits is often not the one that withholds its vote.
+    /// Appends the cluster's voting state to the given violation message: which members are repairing a corrupt log, and which membership
+    /// each member uses. All running members are listed, because the stuck member is often not the one that withholds its vote.
     /// </summary>
     public static string WithVotingState(string finding, World world)
     {
@@ -32,11 +33,11 @@ internal static class Waits
     public static Wait? Of(MemberComputer member, World world) =>
         Obstacle(member, world.Leader) is { } obstacle ? new($"{member.Name} {obstacle}", member.ProgressedAt) : null;
 
-    /// <summary>Returns what a client that has not finished is waiting for.</summary>
+    /// <summary>Describes what the given unfinished client is waiting for.</summary>
     public static Wait Of(ClientComputer client, int number, World world)
     {
         if (client is DotnetComputer { Awaited: { } awaited })
-            return awaited;   // it has several tasks, which the wire does not tell apart
+            return awaited;   // a .NET client runs several tasks, and its traffic does not show which one is stuck
         var history = world.HistoryCheckers.History;
         var requests = history.Operations.Where(it => it.Client == number && it.Request.Op != OpCode.Ping).ToList();
         if (requests.Find(static it => it.Outcome == OperationOutcome.Open) is { } open)

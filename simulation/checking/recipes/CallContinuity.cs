@@ -3,8 +3,9 @@ using Quorate.Kernel.Discovery;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of one caller: a caller and an instance that can reach each other keep talking, whatever happens to the registry. It sees
-/// the caller's lists and calls, and whether each instance would answer. It sees nothing of the caller's decisions.
+/// Checks one service discovery client (the caller): its calls to a reachable service instance must keep succeeding, whatever happens to
+/// the registry. The checker sees the instance lists that the caller reads, the calls that it makes, and whether each instance would
+/// answer, but none of the caller's internal state.
 /// </summary>
 /// <param name="settings">The settings of the caller. All times are by its clock.</param>
 /// <param name="answers">Returns whether the instance with a number would answer now.</param>
@@ -12,7 +13,8 @@ namespace Quorate.Simulation.Checking;
 internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool> answers, Action<string> report)
 {
     /// <summary>
-    /// How many consecutive calls may skip a healthy instance: enough to outlast the longest ejection and to rule out chance.
+    /// How many consecutive calls may skip a healthy instance before that is a violation. It is high enough to outlast the load balancer's
+    /// longest ejection of an instance, and to rule out bad luck in random selection.
     /// </summary>
     private const int PassesMax = 400;
 
@@ -26,7 +28,10 @@ internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool>
 
         public bool IsListed => VanishedAt == Instant.Never;
 
-        /// <summary>Whether the caller has had to fall back on the instance since it vanished from the list.</summary>
+        /// <summary>
+        /// Whether the caller has had to fall back on this instance since it vanished from the registry. If so, the caller must remember it
+        /// for longer.
+        /// </summary>
         public bool IsNeeded { get; set; }
 
         /// <summary>When the last call to the instance failed; null if the last call succeeded.</summary>
@@ -35,7 +40,7 @@ internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool>
         public int Passes { get; set; }
     }
 
-    /// <summary>Handles a list that the caller has read.</summary>
+    /// <summary>Updates the known service instances from an instance list that the caller has read from the registry.</summary>
     public void Listed(IReadOnlyList<Listing<int>> listings, Instant now)
     {
         foreach (var (number, known) in _known)
@@ -53,7 +58,9 @@ internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool>
     /// <summary>Forgets an instance once the caller has learned of its graceful shutdown.</summary>
     public void Drained(int number) => _known.Remove(number);
 
-    /// <summary>Checks a call, with the instances that it has tried in order.</summary>
+    /// <summary>
+    /// Checks the caller's choice of instances for one service call. <paramref name="tried"/> lists them in the order tried.
+    /// </summary>
     public void Called(List<int> tried, bool isAnswered, Instant now)
     {
         foreach (var (number, known) in _known)

@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the client's fence. The shipped client relies on its session for at most the present timeout after it sent a request that
-/// a leader has confirmed, less the drift of two clocks. It does not rely on it after it has sent a close.
+/// Checks the fence that Quorate's client computes: the deadline until which it may rely on its session. The fence may be at most one
+/// session timeout after the client sent its last request that a leader confirmed, minus an allowance for the drift of both clocks. After
+/// sending closeSession, the client must not rely on the session at all.
 /// </summary>
 internal sealed class FenceRule(HistoryCheckerSettings rules) : HistoryChecker
 {
@@ -10,7 +11,9 @@ internal sealed class FenceRule(HistoryCheckerSettings rules) : HistoryChecker
 
     private readonly Dictionary<SessionId, (TrueTime Sent, TimeSpan Timeout)> _confirmed = [];
 
-    /// <summary>Checks the time from now to a client's fence, by the client's clock.</summary>
+    /// <summary>
+    /// Checks that a client may rely on the given session for the time <paramref name="remaining"/>, measured on the client's clock.
+    /// </summary>
     public void Relies(SessionId session, TimeSpan remaining, DriftingClock clock, int assumedDrift)
     {
         if (remaining <= TimeSpan.Zero)

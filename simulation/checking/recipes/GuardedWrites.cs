@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of guarded writes. No guarded write is applied after the holder's znode has been deleted. If a lock has only one holder at a
-/// time, the tokens in its writes never decrease in zxid order.
+/// Checks guarded writes, which are transactions that succeed only while the writer's lock znode exists. None may be applied after that
+/// znode is deleted. If a lock has only one holder at a time, the fencing tokens of its writes must never decrease in zxid order.
 /// </summary>
 /// <remarks>
-/// It checks the log in every world, since neither clocks nor pauses can excuse a violation. The written data names the holder
-/// (<see cref="GuardedWrite"/>), so it does not matter how, when and in which session the write arrived.
+/// This checker is active in every scenario, since neither clock drift nor pauses can excuse a violation. The written data identifies the
+/// holder (<see cref="GuardedWrite"/>), so it does not matter how, when or in which session the write arrived.
 /// </remarks>
 /// <param name="history">The committed history.</param>
 internal sealed class GuardedWrites(CommittedHistory history) : CommittedHistoryChecker(history)
@@ -26,7 +26,7 @@ internal sealed class GuardedWrites(CommittedHistory history) : CommittedHistory
     /// <summary>The number of guarded writes that had no effect, because the lock had been lost.</summary>
     public long Refused { get; private set; }
 
-    /// <summary>Adds a znode that lock holders write to.</summary>
+    /// <summary>Starts checking the guarded writes that lock holders make to the given znode.</summary>
     /// <param name="path">The path of the znode.</param>
     /// <param name="isOrdered">Whether the lock has only one holder at a time.</param>
     public void Watch(string path, bool isOrdered) => _resources.Add(path, new() { IsOrdered = isOrdered });
@@ -57,6 +57,9 @@ internal sealed class GuardedWrites(CommittedHistory history) : CommittedHistory
     private bool IsTooLate(Request.SetData part, CommittedEntry entry) =>
         _resources.ContainsKey(part.Path) && GuardedWrite.Read(part.Data) is { } write && !WasThere(write.Znode, entry.Zxid);
 
-    /// <summary>Returns whether a znode existed before a transaction, which may itself have deleted it.</summary>
+    /// <summary>
+    /// Returns whether the given znode existed just before the given zxid. The earlier state is used because that transaction may itself
+    /// delete the znode.
+    /// </summary>
     private bool WasThere(string znode, Zxid zxid) => CommittedHistory.Model.Find(znode, new(zxid.Value - 1)) is not null;
 }

@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the herd effect. A contender watches its own znode and its nearest predecessors, as many as there are permits. So a
+/// Checks that releasing a lock causes no thundering herd. A contender may watch only its own znode and one predecessor per permit, so a
 /// release never wakes all contenders.
 /// </summary>
 internal sealed class HerdEffect : Checker
 {
-    /// <summary>Checks the watches that a recipe sets in a step.</summary>
+    /// <summary>Checks that a lock recipe sets no more watches in one step than it needs.</summary>
     /// <param name="client">The name of the client.</param>
     /// <param name="watches">The number of watches.</param>
     /// <param name="permits">The number of permits.</param>

@@ -22,13 +22,13 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
     private readonly SortedSet<string> _revoked = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _overlapping = new(StringComparer.Ordinal);
 
-    /// <summary>The number of pairs that held the same lock at once.</summary>
+    /// <summary>The number of pairs of conflicting holders that held the same lock at the same time.</summary>
     public int Overlaps => _overlapping.Count;
 
-    /// <summary>The locks that clients have acquired and do not know to be lost.</summary>
+    /// <summary>The locks that clients currently believe they hold.</summary>
     public IReadOnlyList<HeldLock> Holds => _held;
 
-    /// <summary>Records that a client was notified of an acquired lock.</summary>
+    /// <summary>Records that a client has acquired a lock, and checks the grant order and mutual exclusion.</summary>
     public void Acquired(HeldLock held)
     {
         if (!held.MayAct(now()))
@@ -47,10 +47,12 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
     /// <summary>Records that a client has released a lock or knows that it is lost.</summary>
     public void Ended(HeldLock held) => _held.Remove(held);
 
-    /// <summary>Records that another client is about to delete a znode in a queue.</summary>
+    /// <summary>
+    /// Records that a contender's znode is about to be deleted by another client, which exempts the contender from the overlap check.
+    /// </summary>
     public void Evicted(string znode) => _revoked.Add(znode);
 
-    /// <summary>Compares all clients that may act now.</summary>
+    /// <summary>Checks that no conflicting holders of a lock have valid leases at this instant.</summary>
     public void CheckOverlaps()
     {
         for (var i = 0; i < _held.Count; i++)

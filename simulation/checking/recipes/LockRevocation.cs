@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of revoked locks. If another client deletes a holder's znode, the holder is notified and stops, at the latest a session
-/// timeout after it has received a reply that is newer than the deletion (kernel/docs/design/client.md#recipes).
+/// Checks that a lock holder stops acting after another client deletes its znode. It must stop within one session timeout of receiving a
+/// reply whose zxid is at or after the deletion (kernel/docs/design/client.md#recipes).
 /// </summary>
 /// <remarks>
-/// The watch event precedes such a reply, or arrives when the watches are set again after a reconnect. A session timeout is enough for
-/// that.
+/// The watch event for the deletion either precedes such a reply, or arrives when the client restores its watches after a reconnect, for
+/// which a session timeout is enough.
 /// </remarks>
 internal sealed class LockRevocation : Checker
 {
@@ -18,24 +18,27 @@ internal sealed class LockRevocation : Checker
 
     private readonly SortedDictionary<string, List<Eviction>> _evictions = new(StringComparer.Ordinal);
 
-    /// <summary>The number of znodes deleted by other clients.</summary>
+    /// <summary>The number of lock znodes that were deleted by a client other than their owner.</summary>
     public int Evictions => _evictions.Count;
 
-    /// <summary>Records that a znode in a queue was deleted by another client.</summary>
+    /// <summary>Records that the given lock znode was deleted by a client other than its owner.</summary>
     public void Evicted(string znode, Zxid zxid)
     {
         _evictions.TryAdd(znode, []);
         _evictions[znode].Add(new(zxid));
     }
 
-    /// <summary>Checks a holder that still acts.</summary>
+    /// <summary>
+    /// Reports a violation if the given lock's holder is still acting long after it must have learned that its znode was deleted.
+    /// </summary>
     /// <param name="held">The lock.</param>
     /// <param name="seen">The newest zxid in a reply to its client.</param>
     /// <param name="timeout">The session timeout.</param>
     /// <param name="now">The true time.</param>
     public void Acts(HeldLock held, Zxid seen, TimeSpan timeout, TrueTime now)
     {
-        // A contender can get the same path again, because the sequence starts over in a queue that was deleted and created.
+        // Ignore deletions from before this znode was created. A path can be reused, because sequence numbers restart when the lock's
+        // parent znode is deleted and recreated.
         var eviction = _evictions.GetValueOrDefault(held.Znode)?.Find(eviction => eviction.Zxid > held.Token);
         if (eviction is null || seen < eviction.Zxid)
             return;

@@ -1,18 +1,21 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of registrations. An instance that believes it is registered has a znode of its own session, at the zxid of its newest
-/// reply. At the end all running instances are registered, whatever happened to their znodes and sessions (S-56, S-58).
+/// Checks service registrations. If an instance believes that it is registered, its session must own its znode as of the zxid of its latest
+/// reply. At the end of the run all running instances must be registered, whatever happened to their znodes and sessions (S-56, S-58).
 /// </summary>
 /// <param name="history">The committed history.</param>
 internal sealed class RegistrationConsistency(CommittedHistory history) : CommittedHistoryChecker(history)
 {
     private readonly SortedDictionary<string, Func<SessionId?>> _registrants = new(StringComparer.Ordinal);
 
-    /// <summary>Adds an instance with its path and a function that returns its current session, or null while it has none.</summary>
+    /// <summary>
+    /// Adds a service instance that must be registered at the given path by the end of the run. <paramref name="session"/> returns the
+    /// instance's current session, or null while it has none.
+    /// </summary>
     public void AddRegistrant(string path, Func<SessionId?> session) => _registrants[path] = session;
 
-    /// <summary>Checks an instance that believes it is registered.</summary>
+    /// <summary>Checks that a service instance that believes it is registered really owned its znode at the given zxid.</summary>
     /// <param name="path">The path of the instance.</param>
     /// <param name="session">Its session.</param>
     /// <param name="seen">The zxid of the reply on which the belief is based.</param>

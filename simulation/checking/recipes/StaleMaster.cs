@@ -1,18 +1,19 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker for stale leaders. A program acts on a resource only before its own fence, and no program acts with an older token after
-/// another has acted with a newer one, even if the resource would refuse it. Each resource has its own checker.
+/// Checks that no stale leader or lock holder acts on a protected resource. A program may act only while its lease is valid. No program may
+/// act with an older fencing token after another has acted with a newer one, even if the resource would reject the action. Each resource
+/// has its own checker.
 /// </summary>
 /// <remarks>
-/// Actions are compared in true time. Delayed actions are left to the fencing token. The property holds under all pauses and partitions, as
-/// long as the clock drift stays within the bound that clients assume.
+/// Actions are compared in true time. Actions that are delayed after the lease check are exempt, because only the fencing token can stop
+/// them. The property holds under all pauses and partitions, as long as clock drift stays within the bound that clients assume.
 /// </remarks>
 internal sealed class StaleMaster : Checker
 {
     private Act? _newest;
 
-    /// <summary>Checks an action, accepted or refused.</summary>
+    /// <summary>Checks that the given action did not come from a stale holder, whether or not the resource accepted it.</summary>
     public void Acted(Act act)
     {
         if (act.IsLate)

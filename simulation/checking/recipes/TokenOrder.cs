@@ -11,7 +11,9 @@ internal sealed class TokenOrder : Checker
     /// <inheritdoc/>
     public override string Name => nameof(FencedResource);
 
-    /// <summary>Checks an action, accepted or refused.</summary>
+    /// <summary>
+    /// Checks that the given action, if the resource accepted it, has no older fencing token than any action accepted before.
+    /// </summary>
     public void Acted(Act act)
     {
         if (!act.Accepted)

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>Checks that ephemeral znodes exist exactly as long as their session, and only a create of that session made them.</summary>
+/// <summary>
+/// Checks that clients see an ephemeral znode only while its session is open, and always see it until it is deleted or its session ends.
+/// </summary>
 /// <remarks>
 /// It records the lifetimes of sessions and of acknowledged ephemeral znodes in zxids, and compares them with each Stat and each NoNode
 /// that a client receives.
@@ -26,14 +28,16 @@ internal sealed class EphemeralOwnership(CommittedHistory history) : CommittedHi
         if (entry.Kind is CommandKind.CloseSession or CommandKind.ExpireSession && entry.Answer == ErrorCode.Ok
             && _sessions.TryGetValue(entry.Session, out var ended))
             ended.To = entry.Zxid;
-        // Deletes by clients end the lifetime of a znode before the end of its session. Creates in multis and sequential creates begin one.
+        // Take znode lifetimes from the model's changes rather than from the request. This covers explicit deletes, creates inside a multi,
+        // and sequential creates.
         for (var facts = CommittedHistory.Model.Changes; _changes < facts.Length; _changes++)
         {
             ref readonly var fact = ref facts[_changes];
             if (fact.Kind == ZnodeChangeKind.Created && CommittedHistory.Model.Find(fact.Path, fact.Zxid)?.Owner is { Value: not 0 } owner)
                 _ephemerals[fact.Path] = (owner, new() { From = fact.Zxid });
             else if (fact.Kind == ZnodeChangeKind.Deleted && _ephemerals.TryGetValue(fact.Path, out var ephemeral) && ephemeral.Life.IsOpen)
-                ephemeral.Life.To = fact.Zxid;   // only once: a later znode with this path may not be ephemeral
+                // Only the first deletion ends the lifetime. A later one may be of a persistent znode that reused the path.
+                ephemeral.Life.To = fact.Zxid;
         }
     }
 

@@ -1,10 +1,11 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of session expiry. A session does not expire too early: before its client's fence, which is the sending time of the newest
-/// confirmed request plus the timeout, less the possible clock drift. No leader closes it after a ping that reached any member in time, or
-/// while a touch waits in its inbox. And it does not expire too late: after one timeout of silence under a stable leader, or three across
-/// leader changes. While a member keeps clients waiting, the session must live for three further timeouts, and may not live longer.
+/// Checks that sessions expire neither too early nor too late.
+/// A session must not expire before its client's fence: the send time of the newest confirmed request plus the timeout, less the possible
+/// clock drift. Nor may a leader expire it after a ping reached any member in time, or while a touch waits in the leader's inbox.
+/// A session must expire after one timeout of silence under a stable leader, or three across leader changes. While a member keeps clients
+/// waiting, expiry must be postponed by three further timeouts, but no more.
 /// </summary>
 /// <remarks>
 /// Leaders measure the silence of a session. A dead session expires in bounded time if each leader stays for most of the session timeout.
@@ -23,8 +24,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     private const int TimeoutsMax = 3, PostponedTimeouts = 3;
 
     /// <summary>
-    /// How long a leader must stay to detect dead sessions, as a percentage of the session timeout. Changes of the leader every 0.8
-    /// timeouts must be enough, and some leaders then stay a little less, since elections vary in length.
+    /// How long a leader must stay in office to be expected to detect dead sessions, as a percentage of the session timeout. Sessions must
+    /// expire even if the leader changes every 0.8 timeouts. The value is below 80 because elections vary in length.
     /// </summary>
     private const int LeadershipMin = 75;
 
@@ -33,19 +34,25 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public SessionId Id => id;
         public TimeSpan Timeout { get; set; }       // the longest timeout ever negotiated
         public TrueTime LastTouched { get; set; }
-        public TimeSpan Granted { get; set; }       // the timeout that its client knows
-        public TimeSpan SilentFrom { get; set; }    // in led time: the last touch, or the end of a too short leadership
-        public TimeSpan TimerFrom { get; set; }     // in led time: when the leader last had a reason to restart its timer
+        public TimeSpan Granted { get; set; }       // the session timeout last reported to the client
+        // The LedTime (time with a working leader) of the last touch, or of the end of a leadership too short to detect a dead session.
+        public TimeSpan SilentFrom { get; set; }
+        // The LedTime at which the leader last had a reason to restart the session's expiry timer.
+        public TimeSpan TimerFrom { get; set; }
         public TrueTime Fence { get; set; }
-        public Dictionary<ServerId, long> TouchPositions { get; } = [];   // per leader, the inbox position of the last timely touch
-        public (ConnectionId Connection, TrueTime Until, Predicate<ServerId>? Binds) Ping { get; set; }   // the last one that came in time
-        public TrueTime? TimedOut { get; set; }     // when a leader last decided to close it
+        // For each leader, the inbox position of the last touch that arrived before the session's fence.
+        public Dictionary<ServerId, long> TouchPositions { get; } = [];
+        // The last ping that arrived before the fence: its connection, until when it keeps the session alive, and which leaders must honor
+        // it.
+        public (ConnectionId Connection, TrueTime Until, Predicate<ServerId>? Binds) Ping { get; set; }
+        public TrueTime? TimedOut { get; set; }     // when a leader last decided to expire the session
         public TrueTime Expired { get; set; } = TrueTime.Never;
         public bool IsOpen { get; set; } = true;
     }
 
     /// <summary>
-    /// How long expiry may be postponed after the last client has waited (kernel/docs/design/sessions.md#postponed-expiry).
+    /// How long a leader may keep postponing session expiry after members have stopped keeping clients waiting
+    /// (kernel/docs/design/sessions.md#postponed-expiry).
     /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
 
@@ -53,13 +60,13 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     private readonly List<TrackedSession> _open = [];
     private readonly Dictionary<(int Client, int Connection), TimeSpan> _timeouts = [];
     private readonly Dictionary<int, TrackedSession> _sessionOfClient = [];
-    private TimeSpan _electedAt;   // on the clock that runs only while there is a working leader
-    private TimeSpan? _clientsWaitedAt;   // also measured in time with a working leader
+    private TimeSpan _electedAt;   // in LedTime, which advances only while there is a working leader
+    private TimeSpan? _clientsWaitedAt;   // the LedTime at which a member last kept clients waiting
 
     /// <summary>The number of sessions that were open at the last inspection.</summary>
     public int OpenCount => _open.Count;
 
-    /// <summary>Records a new leader.</summary>
+    /// <summary>Records a leader change, which restarts the expiry timers of all open sessions.</summary>
     public void LeaderChanged()
     {
         Inspect(rules.Now());
@@ -68,7 +75,9 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             Restart(watched, endsSilence: 100 * (now - former) < LeadershipMin * watched.Timeout);
     }
 
-    /// <summary>Records that a member received data from a session, or throttles its connection.</summary>
+    /// <summary>
+    /// Records activity that keeps the given session alive: a member received data from its client, or is throttling its connection.
+    /// </summary>
     public void Touched(SessionId session)
     {
         if (!_sessions.TryGetValue(session, out var watched))
@@ -77,21 +86,30 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         Restart(watched, endsSilence: true);
     }
 
-    /// <summary>Records that a leader received the report of a touch. After a disturbance the touch may be of any age.</summary>
+    /// <summary>
+    /// Records that a leader received a touch report for the given session, which restarts its expiry timer. If a fault may have delayed
+    /// the report (<paramref name="mayBeLate"/>), the session's period of silence restarts as well.
+    /// </summary>
     public void TouchReported(SessionId session, bool mayBeLate)
     {
         if (_sessions.TryGetValue(session, out var watched))
             Restart(watched, endsSilence: mayBeLate);
     }
 
-    /// <summary>Records a touch at a position in the inbox of a leader. If it came in time, it must be read before any expiry.</summary>
+    /// <summary>
+    /// Records that a touch of the given session has entered a leader's inbox at the given position. If it arrived before the client's
+    /// fence, the leader must read it before deciding to expire the session.
+    /// </summary>
     public void TouchArrived(SessionId session, ServerId leader, long position)
     {
         if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
             watched.TouchPositions[leader] = position;
     }
 
-    /// <summary>Records a ping in the inbox of a member. If it came in time, it counts however late it is read.</summary>
+    /// <summary>
+    /// Records that a ping has entered a member's inbox. If it arrived before the client's fence, it must keep the session alive, however
+    /// late the member reads it.
+    /// </summary>
     /// <param name="link">The connection.</param>
     /// <param name="reachesLeader">Returns the latest time at which the ping reaches a leader.</param>
     /// <param name="binds">Returns whether the given leader must have known of the ping when it expired the session.</param>
@@ -102,7 +120,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     }
 
     /// <summary>
-    /// Records that the server closed a connection. Its last ping no longer counts, because the server may never have read it.
+    /// Records that the server closed a connection. The connection's last ping no longer has to keep the session alive, because the server
+    /// may never have read it.
     /// </summary>
     public void ClosedByServer(SessionId session, ConnectionId connection)
     {
@@ -110,7 +129,10 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             watched.Ping = default;
     }
 
-    /// <summary>Checks a leader's decision to close a session. No later touch saves it, however long the commit takes.</summary>
+    /// <summary>
+    /// Checks that a leader that decides to expire a session has not overlooked a timely touch or ping. The check runs at the decision
+    /// rather than at the commit, because touches that arrive in between cannot save the session.
+    /// </summary>
     /// <param name="session">The session.</param>
     /// <param name="leader">The member that decided.</param>
     /// <param name="position">The position of the oldest message in its inbox.</param>
@@ -125,13 +147,20 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             Report($"Member {leader} closes session {session}, although its ping had arrived in time.");
     }
 
-    /// <summary>Records that a member keeps clients waiting, or that a report of it arrives late.</summary>
+    /// <summary>
+    /// Records that a member is keeping clients waiting, or that a delayed ClientsWait message has arrived. Either allows the leader to
+    /// postpone session expiry.
+    /// </summary>
     public void ClientsWait() => _clientsWaitedAt = rules.LedTime();
 
-    /// <summary>Checks that a leader that must know of waiting clients has postponed the session's expiry for long enough.</summary>
+    /// <summary>
+    /// Checks that the given session's expiry was postponed for long enough. Called when a leader expires a session although it must know
+    /// that a member is keeping clients waiting.
+    /// </summary>
     public void TimedOutWhileClientsWait(SessionId session, ServerId leader, TrueTime electedAt)
     {
-        // If this leader was elected at or after the fence, an earlier leader may have used up the postponements.
+        // Skip the check if this leader was elected at or after the client's fence: an earlier leader may already have postponed the expiry
+        // as often as is allowed.
         if (!_sessions.TryGetValue(session, out var watched) || electedAt >= watched.Fence)
             return;
         if (rules.Now() < watched.Fence + rules.AtFastestClock(PostponedTimeouts * watched.Granted))
@@ -160,8 +189,9 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     }
 
     /// <summary>
-    /// Ends the fence of a client that sends a request before it knows its new timeout. The leader takes that request as proof that the
-    /// client knows it (kernel/docs/design/sessions.md#shorter-timeouts).
+    /// Clears the recorded fence of a client that sends a request on a new connection before receiving the ConnectResponse. The leader
+    /// takes that request as proof that the client knows its new, possibly shorter timeout, so the old fence is no longer guaranteed
+    /// (kernel/docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public override void Sent(Operation operation)
     {
@@ -196,8 +226,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
 
     internal override void EntryCommitted(CommittedEntry entry)
     {
-        // A leader touches the session of a request that it appends, however long the request was in flight. A wrong password does not
-        // count.
+        // A leader restarts a session's timer when it appends one of its requests, however long the request was in flight. An attach with a
+        // wrong session password, which is answered with SessionExpired, does not restart it.
         if (entry is { Kind: CommandKind.Write or CommandKind.Attach or CommandKind.CloseSession, Answer: not ErrorCode.SessionExpired })
             TouchReported(entry.Session, mayBeLate: false);
         switch (entry.Kind)

@@ -1,11 +1,15 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of silence in the log. No ping or sync is confirmed while the committed log says that its session was silent when it was
-/// sent. A new leader would subtract that silence from the timeout, and expire the session before the client's fence. The leader relies on
-/// each write in the log to end the silence, so that must hold even for a write that is rejected or skipped.
+/// Checks the log entries that record how long a session has been silent. No ping or sync may be confirmed while the committed log says
+/// that the session was silent at the time the request was sent. A new leader would subtract that silence from the timeout, and expire the
+/// session before the client's fence. Every logged write of the session must also clear the recorded silence, even if the write is rejected
+/// or skipped, because the leader relies on that.
 /// </summary>
-/// <remarks>The early expiry needs a new leader at that moment, and a client that then stays away. So the rule itself is checked.</remarks>
+/// <remarks>
+/// A violation causes an early expiry only if the leader changes at that moment and the client then stays away, so the rule is checked
+/// directly.
+/// </remarks>
 internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker
 {
     private readonly Dictionary<SessionId, TimeSpan> _silences = [];

@@ -1,19 +1,25 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// Checks that a member whose touch reports stay unanswered stops serving a client without Quorate's extensions while that client still
-/// has time to move (kernel/docs/design/sessions.md#unanswered-touch-reports).
+/// Checks that a member whose touch reports go unanswered disconnects ordinary ZooKeeper clients early enough for them to move to another
+/// member before their sessions expire (kernel/docs/design/sessions.md#unanswered-touch-reports).
 /// </summary>
 /// <remarks>
-/// Nothing is confirmed after the first unanswered report, except by a later handshake. So the connection must end two thirds of its
-/// timeout after the later of these two, or when an ordinary election would have ended. All times are on the member's own clock.
+/// After the first unanswered report, only a new handshake can confirm a session. So the connection must be closed two thirds of the
+/// session timeout after that report or the handshake, whichever is later. The member may always wait as long as an ordinary election
+/// takes. All times are on the member's own clock.
 /// </remarks>
 internal sealed class UnconfirmedSessions(World world) : MemberChecker
 {
-    /// <summary>The allowed lateness in heartbeat intervals: one each for starting the wait, the periodic check, and timer delay.</summary>
+    /// <summary>
+    /// How many heartbeat intervals late a member may close the connection: one each for starting to wait for the leader's response, for
+    /// the periodic check, and for timer delay.
+    /// </summary>
     private const int LateIntervals = 3;
 
-    /// <summary>How long a delayed host may drain its sockets before it treats a response as missing: two rounds of one second.</summary>
+    /// <summary>
+    /// How long a host that was stalled may drain its sockets before it treats the leader's response as missing: two rounds of one second.
+    /// </summary>
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
 
     private readonly MemberTimes[] _members = new MemberTimes[world.Scenario.Servers];
@@ -49,7 +55,8 @@ internal sealed class UnconfirmedSessions(World world) : MemberChecker
         var server = member.Server!;
         var hasBegunToWait = times.LastBatchAt > times.UnansweredSince;
         if (!hasBegunToWait && server.ElectionTimeout > times.ElectionTimeout)
-            times.ElectionTimeout = server.ElectionTimeout;   // RaisedTimeout checks that it is justified
+            // The server's own value can be trusted here, because the RaisedTimeout check in Liveness reports an unjustified one.
+            times.ElectionTimeout = server.ElectionTimeout;
         if (times.UnansweredSince is null)
             return;
         var takesRequests = server.Lifecycle is { ProcessesRequests: true, AcceptsRequests: true };
@@ -85,7 +92,7 @@ internal sealed class UnconfirmedSessions(World world) : MemberChecker
         public Instant Now { get; set; }
         public Instant LastBatchAt { get; set; }
         public Instant LateAt { get; set; }
-        public TimeSpan ElectionTimeout { get; set; }   // the longest before the wait
+        public TimeSpan ElectionTimeout { get; set; }   // the member's longest election timeout before it began to wait for a response
         public Instant? UnansweredSince { get; set; }
         public Dictionary<ConnectionId, Instant> GrantedAt { get; } = [];
     }

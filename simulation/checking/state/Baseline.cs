@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of leaks. After all other checks, the clients exit and an operator closes their sessions. Each current member that serves
-/// must then return to its baseline (kernel/docs/design/invariants.md#the-baseline).
+/// Checks for resource leaks. After all other checks, the clients exit and an operator closes their sessions. Each serving member must then
+/// return to its baseline, in which it holds no per-client state (kernel/docs/design/invariants.md#the-baseline).
 /// </summary>
 internal sealed class Baseline(World world) : Checker
 {
@@ -16,7 +16,8 @@ internal sealed class Baseline(World world) : Checker
         foreach (var client in world.Actors)
             client.ExitForGood();
 
-        // Only timers end a half-open handshake, the throttle's touches, and a transfer to a member that stays down.
+        // The deadline allows for state that only a timeout releases: unfinished handshakes, keep-alives of throttled sessions, and a
+        // snapshot transfer to a member that stays down.
         var timeouts = world.Members.Max(static member => member.Settings.MinSessionTimeout + member.Settings.HandshakeTimeout);
         var due = world.Now + timeouts + Kernel.Members.FollowerCatchUp.ResumeTimeout + world.Liveness.RestLimit;
         string? leftover;
@@ -54,7 +55,10 @@ internal sealed class Baseline(World world) : Checker
         }
     }
 
-    /// <summary>Only members that serve are checked, so a member must not pass by ceasing to serve.</summary>
+    /// <summary>
+    /// Returns a violation message if the cluster has no leader or one of the given members has stopped serving; otherwise null. Only
+    /// serving members are checked for leaks, so an outage could otherwise hide one.
+    /// </summary>
     private string? FindOutage(List<MemberComputer> served)
     {
         if (world.Leader is not { Server.Membership: var membership })

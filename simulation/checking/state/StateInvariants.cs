@@ -1,22 +1,27 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The checker that makes servers and clients check their own state (kernel/docs/design/invariants.md).</summary>
+/// <summary>Runs the internal invariant checks of servers and clients (kernel/docs/design/invariants.md).</summary>
 /// <remarks>
-/// A broken invariant is logged immediately, but the run continues. If the bug also breaks a promise, that promise's checker reports it,
-/// so each planted bug still tests the checker that it was written for.
+/// A broken invariant is logged immediately, but reported only at the end of the run. If the bug also breaks a guarantee, that guarantee's
+/// checker reports it first, so each planted bug still tests the checker that it was written for.
 /// </remarks>
 internal sealed class StateInvariants(World world) : MemberChecker
 {
-    /// <summary>The items that the checks may visit per batch or step, on average. It bounds their share of a run's CPU time.</summary>
+    /// <summary>
+    /// How many state items the invariant checks may visit per server batch or client step, on average. This bounds the checks' share of a
+    /// run's CPU time.
+    /// </summary>
     private const int ItemsPerTurn = 8;
 
-    /// <summary>The cost of checking an empty state, in items.</summary>
+    /// <summary>The fixed overhead charged for each invariant check, expressed as a number of visited items.</summary>
     private const int FixedItems = 32;
 
-    /// <summary>The per-batch budget for checking the tree, and the fixed cost of each znode or session, in bytes.</summary>
+    /// <summary>
+    /// The CPU budget for checking a server's tree, in bytes: the credit earned per batch, and the fixed charge for each znode or session.
+    /// </summary>
     private const int ContentBytesPerBatch = 64, BytesPerItem = 256;
 
-    // The credit that each node has saved for its next check.
+    // Each node's accumulated CPU budget. A node's invariants are checked once its budget covers the cost of the check.
     private readonly long[] _items = new long[world.Scenario.Servers + world.Scenario.Clients.Count];
     private readonly long[] _contentBytes = new long[world.Scenario.Servers];
     private (string Text, TrueTime At)? _broken;
@@ -54,7 +59,7 @@ internal sealed class StateInvariants(World world) : MemberChecker
             world.Checkers.Report(Name, broken.Text, broken.At);
     }
 
-    /// <summary>Returns the condition that failed, and the kernel's checks that led to it, innermost first.</summary>
+    /// <summary>Returns the given exception's message, followed by the kernel methods in its stack trace, innermost first.</summary>
     public static string Describe(Exception failure)
     {
         var methods = (failure.StackTrace ?? "").Split('\n').Select(static frame => frame.Trim().Split('(')[0]);
@@ -81,7 +86,7 @@ internal sealed class StateInvariants(World world) : MemberChecker
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // An inconsistent index can also make a check read out of bounds.
+            // Catch more than invariant exceptions, because an inconsistent index can also make a check read out of bounds.
             _broken = ($"The state of {computer.Name} is inconsistent. {Describe(e)}", world.Now);
             world.Checkers.Write($"the state of {computer.Name} is inconsistent. {e.Message}");
         }

@@ -1,14 +1,15 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of disk writes. Whatever a member sends or does must rest on flushed data, no matter which unflushed sectors a crash would
-/// lose. An acknowledged entry has been flushed since the log was last truncated (S-70). Both slots of the superblock hold the term in
-/// which the member votes or leads (kernel/docs/design.md#durable-before-it-counts). Both refer to a received snapshot before it is
-/// installed (S-11), and neither refers to a snapshot that is deleted (S-42). A segment is opened in order: the earlier entries, its header
-/// and a tail mark that names it are each flushed before the next is written, and then its records follow without a gap or an overlap
-/// (kernel/docs/design/storage.md#segments). The journal keeps all entries after the oldest snapshot that is kept, and has flushed the last
-/// entry of a locally taken snapshot before the superblock names that snapshot. The superblock never names a snapshot with a failed write
-/// or flush.
+/// Checks that everything a member sends or does rests on flushed data, whichever unflushed sectors a crash would lose.
+/// An acknowledged entry must have been flushed since the log was last truncated (S-70).
+/// Both superblock slots must hold the term in which the member votes or leads (kernel/docs/design.md#durable-before-it-counts).
+/// Both slots must refer to a received snapshot before it is installed (S-11), and neither may refer to a snapshot that is being deleted
+/// (S-42) or that had a failed write or flush.
+/// To open a journal segment, a member must flush the earlier entries, then the segment's header, then a tail mark that names the segment.
+/// The segment's records must follow without a gap or overlap (kernel/docs/design/storage.md#segments).
+/// The journal must keep all entries after the oldest retained snapshot. The last entry of a locally taken snapshot must be flushed before
+/// the superblock refers to that snapshot.
 /// </summary>
 /// <remarks>
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
@@ -16,10 +17,13 @@ namespace Quorate.Simulation.Checking;
 /// </remarks>
 internal sealed class DiskFirst(World world) : MemberChecker
 {
-    /// <summary>A flush of the journal that is in progress, or that waits for an earlier one.</summary>
+    /// <summary>A journal flush that does not count as durable yet, because it or an earlier flush is still in progress.</summary>
     private readonly record struct Batch(DiskTicket Ticket, ulong Segment, LogIndex Through);
 
-    /// <summary>The known state of a member's disk. For files with two slots it holds the last written and flushed content.</summary>
+    /// <summary>
+    /// The checker's view of one member's disk. For the superblock and the tail mark, it tracks both the last written and the last flushed
+    /// content.
+    /// </summary>
     private sealed class Member
     {
         public SuperblockState?[] WrittenStates { get; } = new SuperblockState?[2];
@@ -30,24 +34,28 @@ internal sealed class DiskFirst(World world) : MemberChecker
         public DiskTicket MarkFlush { get; set; }
         public List<Batch> Batches { get; } = [];
         public HashSet<DiskTicket> Ended { get; } = [];
-        /// <summary>The last flushed entry of the journal. After a start, everything that the server found counts as flushed.</summary>
+        /// <summary>
+        /// The last flushed journal entry. It starts at <c>LogIndex.Max</c>, so that all entries recovered at startup count as flushed.
+        /// </summary>
         public LogIndex Flushed { get; set; } = LogIndex.Max;
         public LogIndex Written { get; set; } = LogIndex.Max;
-        /// <summary>The last entry of each segment that was written since the last start, truncation or received snapshot.</summary>
+        /// <summary>
+        /// The last entry index of each journal segment written since the member last started, truncated its log or installed a snapshot.
+        /// </summary>
         public Dictionary<ulong, LogIndex> SegmentEnds { get; } = [];
-        /// <summary>The segment that was created last; 0 if there is none since the start.</summary>
+        /// <summary>The number of the most recently created journal segment, or 0 if none was created since the member started.</summary>
         public ulong NewestSegment { get; set; }
         /// <summary>The last entry of the newest segment, or the preceding entry if the segment is empty.</summary>
         public LogPosition NewestSegmentEnd { get; set; }
         /// <summary>The segment that was flushed last.</summary>
         public ulong FlushedSegment { get; set; }
-        /// <summary>The snapshot of each pending write or flush.</summary>
+        /// <summary>Maps each pending snapshot write or flush to the number of its snapshot file.</summary>
         public Dictionary<DiskTicket, ulong> SnapshotRequests { get; } = [];
         /// <summary>The snapshots with a failed write or flush. A later flush that succeeds does not make them durable.</summary>
         public HashSet<ulong> FailedSnapshots { get; } = [];
     }
 
-    private readonly Member?[] _members = new Member?[byte.MaxValue + 1];   // by id
+    private readonly Member?[] _members = new Member?[byte.MaxValue + 1];   // indexed by server id
     private readonly LogPosition[] _newest = new LogPosition[byte.MaxValue + 1];
 
     /// <inheritdoc/>
@@ -84,7 +92,7 @@ internal sealed class DiskFirst(World world) : MemberChecker
                     + $"but a slot of its superblock names one up to entry {state.Snapshot.Position.Index}.");
     }
 
-    /// <summary>Returns the last entry that a member may have flushed.</summary>
+    /// <summary>Returns the given member's last flushed entry, or <c>LogIndex.Max</c> if that is not known yet after a restart.</summary>
     public LogIndex FlushedBy(ServerId member) => _members[member.Value]!.Flushed;
 
     /// <summary>Returns the newest entry that a member has ever written to its journal or named in its superblock.</summary>
@@ -94,14 +102,18 @@ internal sealed class DiskFirst(World world) : MemberChecker
 
     public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes)
     {
-        // The segment of an import stays open afterwards, so its tail mark must be known.
+        // Disk requests are not checked during an import from ZooKeeper, except for the tail mark. The import's journal segment stays open
+        // afterwards, and later writes to it are checked against that tail mark.
         if (!member.IsImporting || request.Place.File.Kind == DiskFileKind.TailMark)
             CheckRequest(member.Id, request, bytes);
         else if (request.Kind == EffectKind.DiskWrite)
             RecordImport(member.Id, request, bytes);
     }
 
-    /// <summary>Records how far an import reaches. ZooKeeper may have committed any of its entries.</summary>
+    /// <summary>
+    /// Records the newest entry that an import from ZooKeeper has written. Imported entries count toward <c>NewestOf</c>, because ZooKeeper
+    /// may have committed any of them.
+    /// </summary>
     private void RecordImport(ServerId member, in Effect write, ReadOnlySpan<byte> bytes)
     {
         switch (write.Place.File.Kind)
@@ -115,7 +127,7 @@ internal sealed class DiskFirst(World world) : MemberChecker
         }
     }
 
-    /// <summary>Checks a message to another member.</summary>
+    /// <summary>Checks that a vote or acknowledgement in an outgoing peer frame is already durable on the sender's disk.</summary>
     private void CheckFrame(ServerId member, ServerId to, ReadOnlySpan<byte> frame)
     {
         var body = frame[PeerCodec.HeaderBytes..];
@@ -132,7 +144,7 @@ internal sealed class DiskFirst(World world) : MemberChecker
         }
     }
 
-    /// <summary>Checks and records a disk request.</summary>
+    /// <summary>Checks that the data on which the given disk request depends is already flushed, and records the request.</summary>
     private void CheckRequest(ServerId member, in Effect request, ReadOnlySpan<byte> bytes)
     {
         var known = _members[member.Value]!;
@@ -188,7 +200,8 @@ internal sealed class DiskFirst(World world) : MemberChecker
     }
 
     /// <summary>
-    /// Returns whether a superblock adds a locally taken snapshot. A received snapshot would also change the start count.
+    /// Returns whether the new superblock state refers to a new snapshot that the member took itself. Installing a snapshot from the leader
+    /// also changes <c>Starts</c>, which tells the two cases apart.
     /// </summary>
     private static bool NamesOwnSnapshot(SuperblockState state, SuperblockState? before) =>
         state.Starts == before?.Starts && state.Snapshot.Number != before.Snapshot.Number;
@@ -236,7 +249,7 @@ internal sealed class DiskFirst(World world) : MemberChecker
         if (known.Mark.Segment != segment || known.Mark.Position.Index >= first.Index)
             Report($"Member {member} writes entry {first.Index} to journal segment {segment}; "
                 + $"its flushed tail mark names entry {known.Mark.Position.Index} and segment {known.Mark.Segment}.");
-        // An import is not checked, so a segment from that time is unknown.
+        // Continuity is checked only if the checker saw this segment being created. It does not see segments created during an import.
         if (segment == known.NewestSegment && !JournalRecord.Continues(first, known.NewestSegmentEnd))
             Report($"Member {member} writes entry {first.Index} to journal segment {segment}, which ends with another history.");
         known.NewestSegmentEnd = last;
@@ -253,7 +266,10 @@ internal sealed class DiskFirst(World world) : MemberChecker
         }
     }
 
-    /// <summary>Returns whether a file belongs to an import that the member has given up, and has a copy that was set aside.</summary>
+    /// <summary>
+    /// Returns whether the given member has abandoned its ZooKeeper import and has copied the given file to the set-aside directory, so
+    /// that the original may be deleted.
+    /// </summary>
     private bool IsSetAsideImport(ServerId member, DiskFile file) =>
         world.TakeoverRule?.HasRejectedImport(member) == true && world.Members[world.NodeOf(member)].Disk.Has(file.ToSetAside());
 

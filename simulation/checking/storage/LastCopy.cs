@@ -1,23 +1,27 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of deletions: a member never deletes its last copy of anything (kernel/docs/design/storage.md#files-set-aside). After a
-/// failed read, a start changes nothing and does not succeed, unless the file is a segment that the snapshot contains. A member with a
-/// corrupt disk deletes a file only if it has set a copy aside, or holds the committed entries of the file elsewhere. It deletes a copy
-/// only if it holds all entries of the corrupt data directory again, in the same history. The only voter of an ensemble begins no repair.
+/// Checks that a member never deletes its last copy of any data (kernel/docs/design/storage.md#files-set-aside). If a read fails during
+/// startup, the member must change no file and must not start, unless the unreadable file is a journal segment that a snapshot covers. A
+/// member with a corrupt disk may delete a file only if it has set a copy aside, or holds the file's committed entries elsewhere. It may
+/// delete a set-aside copy only once it again holds all entries of the corrupt data directory, with the same history. A cluster's sole
+/// voter must not begin a repair.
 /// </summary>
 /// <remarks>
-/// The checker reads the bytes that a disk has reported as flushed, and compares them with the committed log. A server can know no more:
-/// a restart reveals corruption, but a file whose flush lied reads back intact until the power fails. <see cref="DiskFirst"/> checks the
-/// deletions on disks without corruption.
+/// The checker compares the bytes that a disk has reported as flushed with the committed log. A server cannot know more than that: a
+/// restart reveals corruption, but a file that the disk falsely reported as flushed reads back intact until the power fails.
+/// <see cref="DiskFirst"/> checks deletions on disks without corruption.
 /// </remarks>
 internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 {
-    private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];     // by id: a corrupt disk at the last start
-    private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];   // last entry of each log set aside
-    private readonly bool[] _lacksFile = new bool[byte.MaxValue + 1];   // by id: whether the last start failed to read a needed file
+    // Indexed by server id: the disk's contents when the member last started, or null if the disk was never corrupted.
+    private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];
+    // Indexed by server id: the last entry of each corrupt log that the member has copied to its set-aside directory.
+    private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];
+    // Indexed by server id: whether the member failed to read a required file during its latest startup.
+    private readonly bool[] _lacksFile = new bool[byte.MaxValue + 1];
     private LogIndex _applied;
-    private Membership? _membership;   // the last one that any member has applied
+    private Membership? _membership;   // the newest membership that any member has applied
 
     /// <inheritdoc/>
     public override void Started(ServerId member)
@@ -70,7 +74,10 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
             _membership = Membership.Decode(membership);
     }
 
-    /// <summary>Returns whether a file is a journal segment that a snapshot fully covers, judging by a later segment's header.</summary>
+    /// <summary>
+    /// Returns whether the given file is a journal segment whose entries are all covered by a snapshot. The file itself is unreadable, so
+    /// its end is taken from a later segment's header.
+    /// </summary>
     private static bool IsSegmentInSnapshot(SimDisk disk, DiskFile file)
     {
         if (file.Kind != DiskFileKind.Journal)
@@ -116,7 +123,10 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
         _setAside[member.Id.Value] = null;
     }
 
-    /// <summary>Returns whether a disk has the history up to an entry. A snapshot contains only the committed history.</summary>
+    /// <summary>
+    /// Returns whether the given disk holds the log up to the given entry. A snapshot contains only committed entries, so it does not count
+    /// if a different entry was committed at that index.
+    /// </summary>
     private bool Holds(DurableLog disk, LogPosition entry) => disk.IsInSnapshot(entry.Index)
         ? log.IsCommitted(entry) != false
         : disk.HasAllUpTo(entry);

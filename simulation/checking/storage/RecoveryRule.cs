@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
-/// member whose disk was never corrupted finds no loss, however it crashed. Entries that recovery counts as flushed survive a power loss.
+/// Checks crash recovery. A member that has lost committed entries after acknowledging them must detect the loss, and must not start an
+/// election. A member whose disk was never corrupted must not report a loss, however it crashed. Entries that recovery treats as flushed
+/// must survive a power loss.
 /// </summary>
 internal sealed class RecoveryRule(World world) : MemberChecker
 {
@@ -12,7 +13,8 @@ internal sealed class RecoveryRule(World world) : MemberChecker
     public override void Wiped(ServerId member) => _acknowledged[member.Value] = LogIndex.Zero;
 
     /// <summary>
-    /// Checks that a recovered log is durable. After a process kill, recovery can read unflushed data from the page cache.
+    /// Checks that the recovered log is durable. After a process kill, recovery can read unflushed data from the page cache, which a later
+    /// power loss would destroy.
     /// </summary>
     public override void Recovered(MemberComputer member)
     {
@@ -21,7 +23,10 @@ internal sealed class RecoveryRule(World world) : MemberChecker
             Report($"Member {member.Id} starts with a log up to entry {end.Index}, of which a loss of power would take a part.");
     }
 
-    /// <summary>Checks a member that sends a message to another.</summary>
+    /// <summary>
+    /// Checks on each outgoing peer frame that the sender knows whether it has lost acknowledged entries, and records its new
+    /// acknowledgements.
+    /// </summary>
     public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         var (raft, acknowledged, kind) = (member.Server!.Raft, _acknowledged[member.Id.Value], PeerCodec.KindOf(frame));

@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The checker of restores and imports: the new zxids, and so the fencing tokens, are greater than all before them.</summary>
+/// <summary>
+/// Checks that zxids after a restore or import exceed all zxids of the previous cluster, so that fencing tokens keep increasing.
+/// </summary>
 internal sealed class RestoreOrder : Checker
 {
     private Zxid _highest;

@@ -6,7 +6,9 @@ namespace Quorate.Simulation.Checking;
 /// </summary>
 internal sealed class SnapshotRetention(World world) : Checker
 {
-    /// <summary>A backup's snapshot, and one that an interrupted transfer keeps so that it can resume.</summary>
+    /// <summary>
+    /// The snapshot files allowed beyond the configured number: one for a backup, and one kept so that an interrupted transfer can resume.
+    /// </summary>
     private const int ExtraSnapshots = 2;
 
     /// <inheritdoc/>
@@ -14,7 +16,7 @@ internal sealed class SnapshotRetention(World world) : Checker
     {
         if (world.Checkers.Violation is not null || world.Phase < Phase.Calm || !world.IsAtRest)
             return;
-        // A lower setting takes effect only with the next snapshot.
+        // If the scenario changes SnapshotsKept, use the larger value, because lowering it takes effect only with the next snapshot.
         var retained = Math.Max(world.Scenario.Settings.SnapshotsKept, world.Scenario.NextSettings?.SnapshotsKept ?? 0);
         foreach (var member in world.Core.Where(static member => member.Disk is { HasFailed: false, Waiting: 0 }))
         {

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of spurious failures. A server stops because of an error only if its disk caused it: one of its own writes failed,
-/// written data was changed, or a read failed during its start or while it had no state. A successful restart is no excuse.
+/// Checks that a server stops with an error only if its disk is at fault: a write failed, written data was corrupted, or a read failed
+/// during startup or while the server had no state in memory. Any other failure is a violation, even if the server restarts successfully.
 /// </summary>
 internal sealed class SpuriousFailure(World world) : Checker
 {

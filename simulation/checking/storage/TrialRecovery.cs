@@ -7,9 +7,9 @@ namespace Quorate.Simulation.Checking;
 /// or the scenario changes the membership.
 /// </summary>
 /// <remarks>
-/// A trial does not affect the simulation. So a trial can corrupt any file of any member, which <see cref="FaultAtlas"/> cannot allow, and
-/// it needs no crash at the right moment. Some trials follow a start that failed with a disk error, or find files of another release or
-/// history.
+/// A trial does not affect the simulation, so it can corrupt any file of any member, which <see cref="FaultAtlas"/> cannot allow, and it
+/// needs no well-timed crash. Some trials first make a startup fail with a disk error. Others give the server files with another format
+/// version, or from a different log history.
 /// </remarks>
 internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker, IDiskOwner
 {
@@ -64,7 +64,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
     }
 
     /// <summary>
-    /// Copies a member's flushed files, except for a set-aside import, which an operator must also remove before a repair.
+    /// Copies the given member's flushed files. Set-aside files, which an abandoned import leaves behind, are omitted, because a real
+    /// operator must also remove them before the server can repair itself.
     /// </summary>
     private static (DiskFile Name, byte[] Bytes)[] CopyOf(MemberComputer member) =>
         Array.FindAll(member.Disk.Flushed(), static file => !file.Name.IsSetAside);
@@ -85,8 +86,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
     }
 
     /// <summary>
-    /// Rewrites one block in each file of a kind with a valid checksum and the given format version, or with a different chain value if the
-    /// version is null. Returns whether any file was changed.
+    /// Makes the files of the given kind look foreign but not corrupt. In each, one block gets the given format version (or a different
+    /// chain value, if the version is null) and a valid checksum. Returns whether any file was changed.
     /// </summary>
     private bool Reseal((DiskFile Name, byte[] Bytes)[] files, DiskFileKind kind, uint? version)
     {
@@ -107,7 +108,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
     }
 
     /// <summary>
-    /// Flips a bit in most trials, and returns a description. Half the flips target the newest file, and half the end of a file.
+    /// Flips a random bit in one of the given files, and describes the flip, or returns an empty string if it flipped none. The choice is
+    /// biased toward the newest file of a kind and toward the end of a file.
     /// </summary>
     private string FlipBit(DurableLog sound, (DiskFile Name, byte[] Bytes)[] files)
     {
@@ -122,7 +124,7 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         if (kind == DiskFileKind.Journal && at < SegmentHeader.RecordsAt)
             at = DiskCorruption.AnyUsedByteOfPreamble(ref _chance) % bytes.Length;
         if (kind == DiskFileKind.Journal && !sound.IsProven(name.Number, at / SimFile.SectorBytes))
-            return "";   // no server could tell it from a torn tail
+            return "";   // skip the flip: no server could distinguish corruption in this sector from a torn tail
         bytes[at] ^= (byte)(1 << _chance.Below(8));
         return $" with a flipped bit at offset {at} of {DiskRequests.NameOf(name)}";
     }
@@ -154,7 +156,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         if (member.Server!.Raft is var live && world.QuorumRule!.HasSentVote(live)
             && (raft.Term < live.Term || (raft.Term == live.Term && raft.VotedFor != live.VotedFor)))
             return $"has forgotten its vote for member {live.VotedFor} in term {live.Term}.";
-        var isLossUnknown = !raft.IsIntact && raft.VotingPosition == default;   // such a member does not vote
+        // A member that knows that it lost entries, but not how many, does not vote, so its voting position need not be checked.
+        var isLossUnknown = !raft.IsIntact && raft.VotingPosition == default;
         return isWhole && !raft.IsIntact ? "reports a loss, although all entries are there."
             : raft.VotingPosition.Index < required && !isLossUnknown
                 ? $"knows of entry {raft.VotingPosition.Index}, but had flushed {required}."

@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of delayed events. A member sends an event when it applies the change. It may delay only a child event of a large directory
-/// that has changed in the second before, and for at most a second. It delays no event for the first contender in that directory.
+/// Checks that a member sends a watch event as soon as it applies the change. The only exception is a NodeChildrenChanged event for a znode
+/// with a large child list that also changed in the previous second, which may be delayed by up to a second. Even that event must not be
+/// delayed for the first lock contender: the session that owns the oldest ephemeral sequential child.
 /// </summary>
 internal sealed class EventDelay(World world) : MemberChecker
 {
@@ -21,7 +22,7 @@ internal sealed class EventDelay(World world) : MemberChecker
         _newest[member] = (ClockOf(member), entry.Zxid, AppliedBeforeNow(member));
     }
 
-    /// <summary>Checks the events among the frames that a member sends to a client.</summary>
+    /// <summary>Checks that no watch event in the given outgoing frames was delayed without a valid reason.</summary>
     public override void Replies(MemberComputer member, ClientLink? link, ReadOnlySpan<byte> frames)
     {
         for (var all = new JuteReader(frames); !all.Rest.IsEmpty && !all.Failed;)
@@ -49,7 +50,7 @@ internal sealed class EventDelay(World world) : MemberChecker
             return "but the directory had been quiet";
         if (session is not null && FirstContenderIn(path, AppliedBeforeNow(member.Id)) == session)
             return "but its session owned the first ephemeral sequential child";
-        // A paused member is late through no fault of its own, so check the deadline that it requested, not the send time.
+        // A paused member sends late through no fault of its own, so check the timer deadline that it requested, not the send time.
         return member.BeforeBatch.Deadline - at > DelayMax ? "and did not ask to be called within a second" : null;
     }
 

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of watch events. Each watch yields exactly one event, for the first matching change in the committed history. On the same
-/// connection the event precedes all replies at or after that change, and an orderly close by the member. Watches survive the connection
-/// and move to the next one of the session.
+/// Checks watch events. A one-shot watch must yield exactly one event, for the first matching change in the committed history. On its
+/// connection, an event must arrive before any reply with the same or a later zxid, and before the member closes the connection gracefully.
+/// Watches carry over to the session's next connection.
 /// </summary>
 /// <remarks>
 /// The watch table of a server depends only on the committed history and the requests of a connection. So the checker keeps a table for
@@ -15,9 +15,9 @@ namespace Quorate.Simulation.Checking;
 internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)
 {
     /// <summary>
-    /// An event that must be sent, and the one-shot watches that it removes. It is optional if the permission to read depends on an
-    /// identity that was added in between. The reply to an auth packet has no zxid, so it is unknown whether the identity was added before
-    /// or after the change.
+    /// A watch event that the server must send, and the one-shot watches that it consumes. The event is optional if the client's read
+    /// permission depends on a newly authenticated identity: an auth reply has no zxid, so the checker cannot tell whether the identity was
+    /// added before or after the change.
     /// </summary>
     private readonly record struct DueEvent(Zxid Zxid, WatchEvent What, string Path, WatchModel.Kinds Used, bool IsOptional = false);
 
@@ -26,22 +26,28 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         public required SessionId Session { get; init; }
         public required int Ordinal { get; init; }
         public WatchModel Table { get; } = new();
-        /// <summary>One-shot watches removed by events that were not sent, so that the client still assumes them to be set.</summary>
+        /// <summary>
+        /// One-shot watches that fired without an event being sent, because the client lacked read permission. The client still believes
+        /// that they are set.
+        /// </summary>
         public WatchModel FiredUnsent { get; } = new();
         /// <summary>
-        /// One-shot watches that the client no longer assumes to be set, although the server may have them. An event in reply to a
-        /// setWatches removes all watches of its path in the client, but the same setWatches may have set another of them again.
+        /// One-shot watches that the client has dropped, although the server may still have them. An event triggered by a setWatches makes
+        /// the client drop all matching watches on that path, but the same setWatches may have restored one of them on the server.
         /// </summary>
         public WatchModel Forgotten { get; } = new();
         public List<DueEvent> DueEvents { get; } = [];
         public List<ObservedEvent> CaughtUp { get; } = [];
-        /// <summary>The number of changes applied to the table.</summary>
+        /// <summary>How many of the model's changes have been applied to this connection's watch table.</summary>
         public int ChangesSeen { get; set; }
-        /// <summary>The number of identities when changes were last applied.</summary>
+        /// <summary>How many authenticated identities the connection had when its watch table was last brought up to date.</summary>
         public int IdentitiesSeen { get; set; }
-        /// <summary>Watches of the session's earlier connections that no setWatches has named yet.</summary>
+        /// <summary>Watches from the session's earlier connections that the client has not yet restored with a setWatches.</summary>
         public WatchModel Inherited { get; } = new();
-        /// <summary>The zxid of the last reply after all watches had been restored.</summary>
+        /// <summary>
+        /// The zxid of the last reply received while all of the session's watches were set. After a reconnect, later changes count as
+        /// missed.
+        /// </summary>
         public Zxid Seen { get; set; }
     }
 
@@ -114,7 +120,9 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
             Report($"{seen}: the member closed it without the event {due.What} {due.Path} at {due.Zxid}.");
     }
 
-    /// <summary>Returns the first event that is still due when the changes up to a zxid are applied, or null.</summary>
+    /// <summary>
+    /// Advances the connection's watch table to the given zxid, and returns the first required event that has not arrived, or null.
+    /// </summary>
     private DueEvent? FindMissing(int client, WatchingConnection connection, Zxid through)
     {
         Advance(client, connection, through);
@@ -135,20 +143,24 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         connection.Inherited.AddAll(old.Inherited);
         connection.Inherited.AddAll(old.Table);
         connection.Inherited.AddAll(old.FiredUnsent);
-        foreach (var due in old.DueEvents)   // the connection broke between the events of a transaction; the rest must still be sent
+        // The old connection broke between the events of one transaction, so the watches of the undelivered events carry over.
+        foreach (var due in old.DueEvents)
             connection.Inherited.Add(due.Path, due.Used);
         foreach (var (path, kinds) in old.Forgotten.InOrder)
             connection.Inherited.Remove(path, kinds);
         return connection;
     }
 
-    /// <summary>Applies the changes up to a zxid to the table.</summary>
+    /// <summary>
+    /// Applies the committed changes up to the given zxid to the connection's watch table, and queues the events that they trigger.
+    /// </summary>
     private void Advance(int client, WatchingConnection connection, Zxid through)
     {
         var model = CommittedHistory.Model;
         var facts = model.Changes;
         var end = model.ChangesThrough(through);
-        // Each fleet process has one watch. Skip changes to other znodes, or the cost would be processes times changes.
+        // Fast path for a connection that watches a single path, as each process of a large client fleet does: skip changes to other
+        // znodes. Otherwise the cost would be O(processes * changes).
         if (connection.ChangesSeen is var next && next < end && connection.Table.OnlyPath is { } path)
             connection.ChangesSeen = Math.Clamp(model.ChangesThrough(model.UnchangedThrough(path, facts[next].Zxid)), next, end);
         for (; connection.ChangesSeen < end && !connection.Table.IsEmpty; connection.ChangesSeen++)
@@ -168,7 +180,7 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
                     WatchModel.Kinds.ForChildren, fact.ParentAcl);
         }
         if (connection.Table.IsEmpty)
-            connection.ChangesSeen = end;   // an empty table triggers nothing, and the next watch is set at this zxid
+            connection.ChangesSeen = end;   // no watches are left to trigger, so skip the remaining changes
         connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Length;
     }
 
@@ -192,7 +204,10 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         return unsent;
     }
 
-    /// <summary>Adds the event that a change triggers. A client that may not read gets none, but loses its one-shot watches.</summary>
+    /// <summary>
+    /// Queues the given event as expected if it matches one of the connection's watches. A client without read permission gets no event,
+    /// but its one-shot watches are still consumed.
+    /// </summary>
     private void AddDueEvents(int client, WatchingConnection connection, in DueEvent due, WatchModel.Kinds kinds, Acl acl)
     {
         if (!connection.Table.TryFire(due.Path, kinds, out var used))
@@ -208,7 +223,10 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
             connection.FiredUnsent.Add(due.Path, used);
     }
 
-    /// <summary>Compares a setWatches with the inherited watches, and its events with the missed changes.</summary>
+    /// <summary>
+    /// Checks that a setWatches restores only watches of the session's earlier connections, and that it triggered an event for each change
+    /// that the client missed.
+    /// </summary>
     private void Replay(WatchingConnection connection, Operation operation, Request.SetWatches replay, Zxid at)
     {
         if (!rules.RestoresWatches(operation.Client))
@@ -239,8 +257,8 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
     }
 
     /// <summary>
-    /// Checks one path of a legacy setWatches. Quorate's client does not use that opcode to restore watches: a view uses it to ask which
-    /// znodes have changed since a chosen zxid, and does not keep the watches.
+    /// Checks one path of a legacy setWatches that is used as a query. Quorate's client restores watches with setWatches2. Its cached views
+    /// send the legacy opcode only to learn which znodes have changed since a chosen zxid, and ignore the resulting watches.
     /// </summary>
     private void Query(WatchingConnection connection, Operation operation, string path, WatchEvent? missed)
     {
@@ -259,7 +277,9 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
             Report($"{operation} was answered, but {missed} {path}, missed since zxid {connection.Seen}, was not delivered.");
     }
 
-    /// <summary>Returns whether a znode exists when a request is answered, and its client may not read it.</summary>
+    /// <summary>
+    /// Returns whether the given znode exists at the zxid of the operation's reply, but its ACL denies the client read access.
+    /// </summary>
     private bool IsHidden(Operation operation, string path) =>
         CommittedHistory.Model.Find(path, operation.Answer!.Zxid) is { } znode
         && !AccessRules.Allows(znode.Acl, Permissions.Read, _identities.Of(operation.Client, operation.Connection), rules.Settings.SkipAcl);
@@ -276,7 +296,10 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         var znode => znode.Pzxid > seen ? WatchEvent.NodeChildrenChanged : null,
     };
 
-    /// <summary>Applies an answered request to the table, and checks what the reply says about the table.</summary>
+    /// <summary>
+    /// Adds or removes the watches of an answered request in the connection's watch table. For checkWatches and removeWatches, also checks
+    /// the reply against the table.
+    /// </summary>
     private void Arm(WatchingConnection connection, Operation operation, Answer answer)
     {
         var table = connection.Table;

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Live;
 
 /// <summary>
-/// Presents the actions on a resource as numbered work items, such as invoices. A new holder resumes after the last accepted item, and then
-/// counts locally, so two simultaneous holders produce duplicates.
+/// Presents the actions on a lock-protected resource as numbered work items, such as invoices, for <c>quorate play</c>. A new lock holder
+/// resumes after the last accepted item and then counts on its own, so two simultaneous holders produce visible duplicates.
 /// </summary>
 internal sealed class Ledger(World world, FencedResource resource)
 {

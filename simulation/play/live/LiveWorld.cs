@@ -1,10 +1,12 @@
 namespace Quorate.Simulation.Live;
 
-/// <summary>A world whose storm you run piece by piece. In between you can look at it, and begin and end faults.</summary>
+/// <summary>
+/// An interactive simulation. The caller advances time in steps, and between them can inspect the state and begin or end faults.
+/// </summary>
 /// <remarks>
-/// The scenario that <see cref="Finish"/> returns repeats the run with the same digest. Events of the same time run in the order in which
-/// they were scheduled, and a replay schedules faults earlier than this class can. So a fault begins or ends at the next whole millisecond
-/// at which no other event occurs.
+/// Replaying the scenario that <see cref="Finish"/> returns must give the same digest. Simultaneous events run in the order in which they
+/// were scheduled, and a replay schedules faults earlier than this class can. To avoid such ties, a fault begins or ends at the next whole
+/// millisecond at which no other event occurs.
 /// </remarks>
 internal sealed class LiveWorld
 {
@@ -13,10 +15,12 @@ internal sealed class LiveWorld
 
     private WorldObserver _observer;
 
-    /// <summary>Starts a world and runs its warm-up. The scenario's duration of the storm is ignored.</summary>
+    /// <summary>
+    /// Starts the simulation and runs its warm-up. The scenario's storm duration is ignored: the storm lasts until <c>Finish</c>.
+    /// </summary>
     public LiveWorld(Scenario scenario) => _observer = WarmUp(scenario);
 
-    /// <summary>The true time since the start.</summary>
+    /// <summary>The simulated time since the start of the run.</summary>
     public TimeSpan Now => World.Now - TrueTime.Start;
 
     /// <summary>The faults that have begun and not ended.</summary>
@@ -24,7 +28,9 @@ internal sealed class LiveWorld
 
     private World World => _observer.World;
 
-    /// <summary>Lets time pass until the given time since the start. A violation stops time for good.</summary>
+    /// <summary>
+    /// Runs the simulation until the given time since its start. Once a checker has found a violation, time no longer advances.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The time has passed.</exception>
     public void RunUntil(TimeSpan time)
     {
@@ -33,14 +39,15 @@ internal sealed class LiveWorld
             World.RunChecked(() => World.RunUntil(TrueTime.Start + time));
     }
 
-    /// <summary>Begins a fault now, and ignores its start time. This takes about a millisecond of true time.</summary>
+    /// <summary>Injects the given fault now, ignoring its start time. This advances the simulation by about a millisecond.</summary>
     public void Begin(Fault fault)
     {
         if (!RunToIdleMillisecond())
             return;
         var (now, wasWithinBound) = (Now, World.Scenario.IsWithinBound);
         World.AddFaults([fault with { At = now }]);
-        // A world chooses its checkers at the start, and some apply only to clocks within the bound.
+        // If the new fault takes a clock beyond the drift bound, replay the run from the beginning. Some checkers are valid only within
+        // that bound, and a world chooses its checkers when it starts.
         if (World.Scenario.IsWithinBound != wasWithinBound)
             _observer = WarmUp(World.Scenario);
         RunUntil(now);
@@ -61,10 +68,12 @@ internal sealed class LiveWorld
             }
     }
 
-    /// <summary>Returns what is visible now. This does not change the run.</summary>
+    /// <summary>Returns the current state of the simulation for display, without affecting the run.</summary>
     public WorldSnapshot Snapshot() => _observer.Read();
 
-    /// <summary>Ends the storm, runs the calm phase and the final checks, and returns the result. This is the last call.</summary>
+    /// <summary>
+    /// Ends the storm, runs the calm phase and the final checks, and returns the result. Do not use this instance afterwards.
+    /// </summary>
     public Outcome Finish()
     {
         var scenario = World.Scenario with { Storm = Now - World.Scenario.WarmUp };
@@ -87,7 +96,9 @@ internal sealed class LiveWorld
 
     private bool IsActive(Fault fault) => fault.At <= Now && Now < fault.At + fault.Duration;
 
-    /// <summary>Runs to the next whole millisecond at which no event occurs. Returns false if a violation has stopped time.</summary>
+    /// <summary>
+    /// Runs to the next whole millisecond at which no event occurs. Returns false if a checker violation has stopped the simulation.
+    /// </summary>
     private bool RunToIdleMillisecond()
     {
         long processed;

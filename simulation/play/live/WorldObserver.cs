@@ -1,6 +1,8 @@
 namespace Quorate.Simulation.Live;
 
-/// <summary>Takes snapshots of a world for display, and tracks the recent messages and ledgers that they show.</summary>
+/// <summary>
+/// Builds the <c>WorldSnapshot</c> views that <c>quorate play</c> displays, and tracks the recent messages and work items that they need.
+/// </summary>
 internal sealed class WorldObserver
 {
     private const int CallsShown = 10, PingXid = -2;
@@ -19,7 +21,7 @@ internal sealed class WorldObserver
 
     private ZnodeModel Model => World.HistoryCheckers.CommittedHistory.Model;
 
-    /// <summary>Converts ticks to the unit of snapshots.</summary>
+    /// <summary>Converts ticks to whole milliseconds, the time unit of <c>WorldSnapshot</c>.</summary>
     public static int Milliseconds(long ticks) => (int)(ticks / TimeSpan.TicksPerMillisecond);
 
     public WorldSnapshot Read()
@@ -130,7 +132,7 @@ internal sealed class WorldObserver
         return xid == PingXid ? MessageKind.Heartbeat : xid == Notification.Xid ? MessageKind.Notification : MessageKind.Data;
     }
 
-    /// <summary>Collects the deadlines from the leader's session listing, which contains no connections or paths.</summary>
+    /// <summary>Collects each session's expiry deadline from the leader's admin listing of sessions.</summary>
     private sealed class SessionDeadlines : IAdminListing
     {
         public Dictionary<long, Instant> Deadlines { get; } = [];

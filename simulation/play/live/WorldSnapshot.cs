@@ -3,7 +3,9 @@ using static System.Text.Json.Serialization.JsonNumberHandling;
 
 namespace Quorate.Simulation.Live;
 
-/// <summary>What is visible of a world at one moment. Times are in milliseconds. A node is an index into the machines.</summary>
+/// <summary>
+/// The state of a simulation at one instant, for display. Times are in milliseconds. A node is an index into <c>Machines</c>.
+/// </summary>
 /// <param name="Time">The true time since the start.</param>
 /// <param name="Machines">The members, then the clients.</param>
 /// <param name="Znodes">The committed tree without the root and /zookeeper: parents first, siblings in the order of their creation.</param>
@@ -15,11 +17,13 @@ internal sealed record WorldSnapshot(
     int Time, MachineView[] Machines, ZnodeView[] Znodes, SessionView[] Sessions, MessageView[] Messages, LedgerView[] Ledgers,
     string? Violation)
 {
-    /// <summary>How far back the messages of a snapshot reach.</summary>
+    /// <summary>A snapshot includes the messages that were sent within this period before it.</summary>
     public static readonly TimeSpan MessageWindow = TimeSpan.FromMilliseconds(100);
 }
 
-/// <summary>A computer and its process. The properties without a summary are those of <see cref="ActorStatus"/>.</summary>
+/// <summary>
+/// The displayed state of one machine and its process. See <see cref="ActorStatus"/> for the properties that are not documented here.
+/// </summary>
 /// <param name="Node">The node.</param>
 /// <param name="Kind"><see cref="Member"/>, or the workload of a client.</param>
 /// <param name="Activity">What the process is doing.</param>
@@ -29,10 +33,12 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
     /// <summary>The <c>Kind</c> of a cluster member.</summary>
     public const string Member = "member";
 
-    /// <summary>The node of the member that a client uses or tries to reach.</summary>
+    /// <summary>For a client, the node of the member that it is connected or connecting to.</summary>
     public int? Server { get; init; }
 
-    /// <summary>Whether the witness on a client's computer is closing the session of a killed process.</summary>
+    /// <summary>
+    /// Whether the witness (a helper process on the client's machine) is currently closing the session of the killed client.
+    /// </summary>
     public bool IsWitnessClosing { get; init; }
 
     /// <summary>The number of log entries that a member has applied.</summary>
@@ -48,13 +54,13 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
 
     public int? Confirmed { get; init; }
 
-    /// <summary>The nodes in a caller's list.</summary>
+    /// <summary>For a service discovery client, the nodes of the service instances that it knows.</summary>
     public int[]? Instances { get; init; }
 
-    /// <summary>The nodes that a caller has ejected.</summary>
+    /// <summary>For a service discovery client, the nodes of the instances that it temporarily avoids after failed calls.</summary>
     public int[]? Ejected { get; init; }
 
-    /// <summary>The newest calls of a caller, oldest first.</summary>
+    /// <summary>For a service discovery client, its most recent service calls, oldest first.</summary>
     public CallView[]? Calls { get; init; }
 }
 
@@ -64,13 +70,13 @@ internal sealed record CallView(int At, int Node, bool IsAnswered);
 /// <summary>A znode, with the session that owns it if it is ephemeral.</summary>
 internal sealed record ZnodeView(string Path, int Version, [property: JsonNumberHandling(WriteAsString)] long? Session);
 
-/// <summary>An open session. The remaining time is that of the leader's timer, or null if there is no leader.</summary>
+/// <summary>An open session. <c>Remaining</c> is the time until the leader would expire it, or null if there is no leader.</summary>
 internal sealed record SessionView([property: JsonNumberHandling(WriteAsString)] long Id, int Node, int Timeout, int? Remaining);
 
 /// <summary>The purpose of a message.</summary>
 internal enum MessageKind { Heartbeat, Data, Notification, Vote }
 
-/// <summary>A message between two nodes. It has no time of arrival if it is lost, or held up by a cut.</summary>
+/// <summary>A message between two nodes. <c>Arrives</c> is null if the message is lost or is blocked by a partition.</summary>
 internal sealed record MessageView(int From, int To, MessageKind Kind, int Sent, int? Arrives);
 
 /// <summary>
@@ -78,9 +84,9 @@ internal sealed record MessageView(int From, int To, MessageKind Kind, int Sent,
 /// </summary>
 internal sealed record LedgerView(string Name, int Duplicates, int Refusals, LedgerEntry[] Entries);
 
-/// <summary>What became of an item of work.</summary>
+/// <summary>Whether a lock-protected resource accepted a work item, accepted it a second time, or rejected it.</summary>
 internal enum EntryResult { Accepted, Duplicate, Refused }
 
-/// <summary>An item of work that the client at a node has sent to a resource.</summary>
+/// <summary>A numbered work item that a lock holder has sent to a protected resource.</summary>
 internal sealed record LedgerEntry(
     int At, int Node, int Item, [property: JsonNumberHandling(WriteAsString)] long Token, EntryResult Result);

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Stories;
 
-/// <summary>What a player can do.</summary>
+/// <summary>The actions with which a player of <c>quorate play</c> injects or ends faults.</summary>
 internal enum MoveKind
 {
     /// <summary>Kills a process.</summary>
@@ -9,25 +9,25 @@ internal enum MoveKind
     Start,
     /// <summary>Cuts a computer off from all others.</summary>
     Cut,
-    /// <summary>Ends <see cref="Cut"/>.</summary>
+    /// <summary>Reconnects a machine that <see cref="Cut"/> has isolated.</summary>
     Connect,
     /// <summary>Pauses a process for <see cref="MoveRules.PauseTime"/>.</summary>
     Pause,
-    /// <summary>Makes the clock of a job run at 40 % of its speed.</summary>
+    /// <summary>Makes the clock of a lock or election client run at 40 % of its normal speed.</summary>
     Slow,
-    /// <summary>Ends <see cref="Slow"/>.</summary>
+    /// <summary>Restores the clock speed after <see cref="Slow"/>.</summary>
     Correct,
     /// <summary>Fills the disk of a member.</summary>
     Fill,
-    /// <summary>Ends <see cref="Fill"/>.</summary>
+    /// <summary>Frees the disk space used up by <see cref="Fill"/>.</summary>
     Free,
     /// <summary>Cuts a group of computers off from the rest.</summary>
     Split,
-    /// <summary>Ends all faults except pauses. It names no computer.</summary>
+    /// <summary>Ends all faults except pauses. This move takes no target nodes.</summary>
     Repair,
 }
 
-/// <summary>An action of the player on some nodes. Its text is part of links: <c>cut-3-6</c>.</summary>
+/// <summary>A player's action and the nodes that it targets. Its text form, such as <c>cut-3-6</c>, appears in shareable URLs.</summary>
 internal sealed record Move(MoveKind Kind, params int[] Nodes)
 {
     /// <summary>Parses a move in a world with the given number of nodes.</summary>
@@ -41,6 +41,6 @@ internal sealed record Move(MoveKind Kind, params int[] Nodes)
             : throw new FormatException($"'{text}' names a machine that does not exist. Use 0 to {nodeCount - 1}");
     }
 
-    /// <summary>Returns the text used in links.</summary>
+    /// <summary>Returns the move as it appears in shareable URLs, such as <c>cut-3-6</c>.</summary>
     public override string ToString() => ScenarioValueText.Name(Kind) + string.Concat(Nodes.Select(static node => $"-{node}"));
 }

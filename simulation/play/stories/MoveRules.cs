@@ -2,22 +2,24 @@ using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Stories;
 
-/// <summary>The moves that are possible in a world, and the faults that they begin and end.</summary>
+/// <summary>Decides which moves the player can make, and translates them into the start or end of faults.</summary>
 internal sealed class MoveRules(LiveWorld world, Scenario scenario)
 {
-    /// <summary>The length of a pause. It is longer than the sessions of instances and jobs.</summary>
+    /// <summary>
+    /// How long the Pause move lasts. It exceeds the session timeouts in the stories, so a paused client's session expires.
+    /// </summary>
     public static readonly TimeSpan PauseTime = TimeSpan.FromSeconds(8);
 
     private const int SlowDrift = -600_000;
 
     public int NodeCount => scenario.Servers + scenario.Clients.Count;
 
-    /// <summary>The nodes that a split has cut off from the rest; empty without a split.</summary>
+    /// <summary>The nodes that a Split move has cut off from the rest, or an empty array if no split is active.</summary>
     public int[] SplitOff => world.ActiveFaults.FirstOrDefault(static fault => fault.Targets.Count > 1) is { } split
         ? [.. Enumerable.Range(0, NodeCount).Where(node => split.Targets.Contains(TargetOf(node)))]
         : [];
 
-    /// <summary>Returns the moves that are possible on a single computer now.</summary>
+    /// <summary>Returns the moves that the player can currently make on the given node.</summary>
     public MoveKind[] MovesOf(int node)
     {
         var faults = world.ActiveFaults.Where(fault => IsOf(fault, node)).Select(static fault => fault.Kind).ToList();
@@ -32,7 +34,7 @@ internal sealed class MoveRules(LiveWorld world, Scenario scenario)
         return [.. moves];
     }
 
-    /// <summary>Makes a move. It leaves out the computers on which it is not possible.</summary>
+    /// <summary>Applies the given move, skipping any target nodes on which it is not currently possible.</summary>
     public void Make(Move move)
     {
         if (move.Kind == MoveKind.Repair)

@@ -3,18 +3,23 @@ using Quorate.Simulation.Live;
 namespace Quorate.Simulation.Stories;
 
 /// <summary>
-/// A story that is played frame by frame. Each frame is a function of the story and of the moves before it, whether or not earlier frames
-/// were read. To go back, play the same moves again.
+/// Plays a <c>quorate play</c> story frame by frame. Each frame depends only on the story and the earlier moves, not on which frames were
+/// read, so rewinding is done by replaying the same moves.
 /// </summary>
 internal sealed class Playthrough
 {
-    /// <summary>The true time between two frames. Each message is in exactly one frame.</summary>
+    /// <summary>
+    /// The simulated time between two frames. It equals a snapshot's message window, so each message appears in exactly one frame.
+    /// </summary>
     public static readonly TimeSpan FrameTime = WorldSnapshot.MessageWindow;
 
     /// <summary>The minimum number of frames after a move before the story advances, so that the player can read the caption.</summary>
     private const int ReadingFrames = 50;
 
-    /// <summary>The alias for the proposed move. Links that use it stay valid even if another version elects different leaders.</summary>
+    /// <summary>
+    /// The keyword for whichever move the story proposes next. Shared URLs that use it stay valid even if another version of Quorate elects
+    /// different leaders.
+    /// </summary>
     private const string Proposed = "next";
 
     private readonly Story _story;
@@ -61,7 +66,10 @@ internal sealed class Playthrough
             _state = ++_stepsDone < _story.Steps.Count ? GuideState.Proposing : GuideState.Done;
     }
 
-    /// <summary>Runs the world to its end, and returns the scenario that repeats it, with the digest. This is the last call.</summary>
+    /// <summary>
+    /// Finishes the simulation, and returns a scenario file that replays it, including the run's digest. Do not use this instance
+    /// afterwards.
+    /// </summary>
     public string Finish()
     {
         var outcome = _world.Finish();

@@ -2,8 +2,8 @@ using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Stories;
 
-/// <summary>The stories of quorate play. A step ends only when the simulated state matches the page's next caption.</summary>
-/// <remarks>The seeds were chosen for the picture: the connections of the clients do not cross at the start.</remarks>
+/// <summary>The guided stories of <c>quorate play</c>. A step ends only when the simulated state matches the page's next caption.</summary>
+/// <remarks>The seeds were chosen so that the lines drawn for client connections do not cross at the start.</remarks>
 internal static class StoryCatalog
 {
     /// <summary>Shared settings: a network slow enough to watch, and practically unlimited restarts for members with full disks.</summary>
@@ -21,7 +21,7 @@ internal static class StoryCatalog
     public static IReadOnlyList<Story> All { get; } =
         [Services(), Leader(), Turns(), Registry("registry", members: 3, seed: 1), Registry("registry5", members: 5, seed: 26)];
 
-    /// <summary>Returns the story with a name.</summary>
+    /// <summary>Returns the story with the given name.</summary>
     /// <exception cref="FormatException">There is no such story.</exception>
     public static Story Find(string name) => All.FirstOrDefault(story => story.Name == name)
         ?? throw new FormatException($"'{name}' is not a story. Stories: {string.Join(", ", All.Select(static story => story.Name))}");
@@ -120,11 +120,12 @@ internal static class StoryCatalog
             new("repair", _ => Repair, IsWhole),
         ]);
 
-        // The largest minority with the leader, from members that are drawn side by side.
+        // Returns the largest minority that includes the leader, choosing members that are adjacent on screen.
         IEnumerable<int> Minority(WorldSnapshot world) =>
             First(world, Activity.Leading).SelectMany(leader => Enumerable.Range(leader, members / 2)).Select(node => node % members);
 
-        // The smallest majority. It includes the member with the full disk, which starts again and again and can still vote.
+        // Returns a bare majority to kill. It includes the member with the full disk, because that member keeps restarting and could
+        // otherwise still vote.
         IEnumerable<int> Majority(WorldSnapshot world) =>
             world.Machines[..members].OrderByDescending(member => member.IsDiskFull).Take(members / 2 + 1).Select(member => member.Node);
 
