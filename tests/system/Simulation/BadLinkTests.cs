@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Where the leadership goes when links are congested or lose packets. Member 1 leads at first.</summary>
+/// <summary>
+/// Tests when, and to which member, leadership is transferred if peer links are congested or lose packets. Member 1 is the initial leader.
+/// </summary>
 public class BadLinkTests
 {
     private const string MovedToFirst = "at 3s ask leader moveLeadership 1";

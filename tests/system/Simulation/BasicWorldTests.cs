@@ -3,7 +3,7 @@ using Quorate.Simulation.Disks;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Complete runs with a single server, and the seeds that once revealed a bug.</summary>
+/// <summary>Tests complete simulator runs with a single server, and replays the seeds that once revealed bugs.</summary>
 public class BasicWorldTests
 {
     private static readonly FaultTarget One = FaultTarget.Member(new(1));
@@ -73,7 +73,10 @@ public class BasicWorldTests
         Assert.NotEqual(digest, Outcome.Of(Alone(4, faults)).Digest);
     }
 
-    /// <summary>Seeds that once revealed a bug; see <c>simulation/docs/bugs-found.md</c>. Older seeds draw other worlds now.</summary>
+    /// <summary>
+    /// Replays seeds that once revealed a bug (see <c>simulation/docs/bugs-found.md</c>). The seeds of older bugs are omitted, because they
+    /// no longer generate the same scenarios.
+    /// </summary>
     [Theory]
     [InlineData("syncs-after-silence", 30000874, 5), InlineData("ordinary", 30006014, null), InlineData("ordinary", 30010376, 3)]
     [InlineData("ordinary", 202701021000546, null), InlineData("ordinary", 202701022014006, null)]
@@ -84,7 +87,8 @@ public class BasicWorldTests
     [InlineData("autopilot", 202701027005182, null)]
     public void A_seed_that_once_revealed_a_bug_breaks_no_property(string world, long seed, int? members)
     {
-        // These seeds revealed their bugs in dense storms, and without additional faults.
+        // Generate the scenario as it was when the seed revealed its bug: with frequent faults, and without the extra faults that
+        // AddsFaults enables.
         var kind = WorldKinds.Named(world) with { AddsFaults = false };
         if (kind == WorldKinds.Ordinary)
             kind = kind with { Draw = static plain => SwarmWorlds.WithMonitoring(Swarm.DrawOrdinary(plain)) };

@@ -2,10 +2,12 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Wall clocks of members change by a year while clients work, and no check fails.</summary>
+/// <summary>Tests that no guarantee is violated when the members' wall clocks jump by a year while clients are active.</summary>
 public class ClockJumpTests
 {
-    /// <summary>Each fault changes a clock by at most 24.8 days.</summary>
+    /// <summary>
+    /// The number of clock jumps needed to add up to a year. A single jump is limited to int.MaxValue milliseconds, about 24.8 days.
+    /// </summary>
     private const int JumpsOfAYear = 15;
 
     [Theory]

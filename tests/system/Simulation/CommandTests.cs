@@ -5,14 +5,14 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The command quorate simulate, as users and batch systems run it: its output, its files, and its exit code.</summary>
+/// <summary>Runs <c>quorate simulate</c> as a process, and tests its output, the files that it writes, and its exit code.</summary>
 [Slow]
 public sealed partial class CommandTests : IDisposable
 {
     private const int Violated = 1, Refused = 2, Terminated = 143;
     private const string NothingBroken = "All checks passed.";
 
-    /// <summary>A correct world that cannot meet its expectation.</summary>
+    /// <summary>A scenario that always fails, even with a correct kernel, because it expects 100 elections from a single restart.</summary>
     private const string Impossible = """
         members 1
         client 1 workload=mixed think=10ms
@@ -232,7 +232,7 @@ public sealed partial class CommandTests : IDisposable
             await process.WaitForExitAsync(Cancel);
             Assert.Equal(Terminated, process.ExitCode);
             Assert.DoesNotContain(NothingBroken, output, StringComparison.Ordinal);
-            var done = Number(SeedsDone().Matches(output)[^1]);   // the last report; a slow machine prints several
+            var done = Number(SeedsDone().Matches(output)[^1]);   // Use the last progress report, because a slow machine may print several.
             var last = Last(output);
             Assert.Equal((First + done, Count - done), (Number(SeedInLine().Match(last)), Number(SeedsInLine().Match(last))));
         }

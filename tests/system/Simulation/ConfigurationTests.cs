@@ -5,7 +5,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// Debug and Release builds run each seed in the same way. So a failure that one build finds can be examined with the other.
+/// Tests that a seed produces the same run in Debug and Release builds, so that a failure found with one can be debugged with the other.
 /// </summary>
 [Collection("builds")]
 [Slow]
@@ -18,7 +18,7 @@ public sealed class ConfigurationTests
     {
         using var folder = new TempFolder();
         var other = DotnetCommand.Configuration == "Debug" ? "Release" : "Debug";
-        // The packages were restored when the tests were built, and do not depend on the configuration.
+        // --no-restore is safe: building the tests has already restored the packages, which are the same for Debug and Release.
         await DotnetCommand.Run(DotnetCommand.Root, TestContext.Current.CancellationToken,
             "build", Path.Combine("simulation", "Quorate.Simulation.csproj"), "-c", other, "-o", folder["other"], "--no-restore", "-v", "q",
             "-p:RunAnalyzers=false", "-p:GenerateDocumentationFile=false");
@@ -40,7 +40,10 @@ public sealed class ConfigurationTests
     private static bool IsOptimized(Assembly assembly) =>
         assembly.GetCustomAttribute<System.Diagnostics.DebuggableAttribute>() is not { IsJITOptimizerDisabled: true };
 
-    /// <summary>Loads the assemblies of Quorate from a folder, and all others from the test's own folder.</summary>
+    /// <summary>
+    /// Loads Quorate's assemblies from the output directory of the other build configuration, and everything else from the default load
+    /// context.
+    /// </summary>
     private sealed class Other(string folder) : AssemblyLoadContext
     {
         public Assembly Simulation => LoadFromAssemblyName(typeof(Swarm).Assembly.GetName());

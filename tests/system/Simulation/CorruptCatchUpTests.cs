@@ -5,10 +5,12 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>A leader that cannot read the entries or the snapshot for a follower finds another way to bring it up to date.</summary>
+/// <summary>
+/// Tests that a lagging follower still catches up if the log entries or the snapshot that it needs are corrupt on the leader's disk.
+/// </summary>
 public class CorruptCatchUpTests
 {
-    /// <summary>Corrupts all files of a kind on the leader's disk.</summary>
+    /// <summary>A simulation event that corrupts all files of the given kind (journal or snapshot) on the leader's disk.</summary>
     private sealed class DiskRot(World world, DiskFileKind kind) : IEventTarget
     {
         public void HandleEvent(int what, ulong subject, PooledBytes bytes)
@@ -26,7 +28,7 @@ public class CorruptCatchUpTests
     [InlineData(DiskFileKind.Snapshot, 200, "Writing a new snapshot for the follower.")]
     public void A_member_catches_up_although_the_leaders_files_are_corrupt(DiskFileKind kind, int snapshotEntries, string note)
     {
-        // In some runs the leader happens to replace the corrupt files before it needs them.
+        // Try several seeds, because in some runs the leader replaces the corrupt files before it ever reads them.
         ulong[] seeds = [1, 2, 3, 4, 5];
         var logs = seeds.SelectMany(seed => LogOfRun(seed, kind, snapshotEntries));
         Assert.True(logs.Any(line => line.Text.Contains(note, StringComparison.Ordinal)), $"No run has logged: {note}");

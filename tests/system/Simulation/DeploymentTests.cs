@@ -57,7 +57,8 @@ public class DeploymentTests
     }
 
     /// <summary>
-    /// In a scenario with a restore, the first term is derived from the wall clock. Joining members must not elect a leader in term 1.
+    /// In a scenario with a restore, the cluster's initial Raft term is derived from the wall clock, so it is far above 1. A member must
+    /// adopt that term when it joins, or the joining members could elect a leader in term 1.
     /// </summary>
     [Fact]
     public void Members_that_join_a_new_ensemble_begin_in_its_term()
@@ -75,7 +76,10 @@ public class DeploymentTests
         }
     }
 
-    /// <summary>Each successor has its own stabilization time, so a failed handover to one does not delay the next.</summary>
+    /// <summary>
+    /// The leader waits for a higher-priority member to be stable before transferring leadership to it. That wait is tracked per member, so
+    /// a failed transfer to one member does not delay the transfer to another.
+    /// </summary>
     [Fact]
     public void A_leader_tries_the_next_priority_at_once_if_the_highest_does_not_take_over()
     {

@@ -7,8 +7,8 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// In a healthy ensemble, a member with corrupt memory stops, whether it leads or not
-/// (kernel/docs/design/consensus.md#contradicting-members).
+/// Tests that a member whose in-memory state is corrupt shuts down, whether it is the leader or a follower, while the healthy members keep
+/// running (kernel/docs/design/consensus.md#contradicting-members).
 /// </summary>
 public class DivergenceTests
 {
@@ -49,7 +49,8 @@ public class DivergenceTests
         Assert.Equal([flip.Victim.Id], stops.Members.Distinct());
         Assert.NotNull(flip.Victim.Failure);
         Assert.Contains("differs from the majority", flip.Victim.Failure, StringComparison.Ordinal);
-        // The world does not know about the corruption, so its own check would report a false alarm.
+        // The test corrupted the memory without telling the simulator, so the SpuriousFailure checker must consider this shutdown
+        // unjustified. That is why the run above did not use it.
         var checker = new SpuriousFailure(world);
         checker.Failed(flip.Victim.Id, flip.Victim.Failure!);
         Assert.NotNull(checker.Finding);

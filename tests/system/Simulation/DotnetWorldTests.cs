@@ -5,7 +5,7 @@ using Quorate.Simulation.Histories;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The situations that seeds of the world dotnet must reach.</summary>
+/// <summary>Tests that the random scenarios for the .NET client (the "dotnet" world) reach particular code paths.</summary>
 [Slow]
 public sealed class DotnetWorldTests
 {
@@ -27,7 +27,10 @@ public sealed class DotnetWorldTests
         Assert.Empty(unreached);
     }
 
-    /// <summary>Returns the results of optimistic creates: those of a lock path that the session had not yet found missing.</summary>
+    /// <summary>
+    /// Returns the result codes of optimistic creates, in which a session creates a lock's parent znode before any NoNode reply has shown
+    /// that it is missing.
+    /// </summary>
     private static IEnumerable<ErrorCode> RepliesToGuesses(IEnumerable<Operation> operations)
     {
         var foundMissing = new HashSet<(SessionId Session, string Queue)>();

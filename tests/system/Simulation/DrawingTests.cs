@@ -5,12 +5,14 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Drawing a run does not change it, and the page contains its events.</summary>
+/// <summary>
+/// Tests the HTML space-time diagram of a simulation run: it shows the run's events, and recording it does not change the run.
+/// </summary>
 public class DrawingTests
 {
     private const string Command = "quorate simulate --seed 17";
 
-    /// <summary>Streams and datagrams, with losses, duplicates, crashes and partitions.</summary>
+    /// <summary>The seeds cover both stream and datagram networks, with message loss, duplication, crashes and partitions.</summary>
     [Theory]
     [InlineData("queued-inputs", 3, 3), InlineData("ordinary", 66, 3), InlineData("ordinary", 2, 1)]
     public void Drawing_a_run_does_not_change_its_digest(string world, int seed, int members)
@@ -36,7 +38,7 @@ public class DrawingTests
     [Fact]
     public void Messages_arrive_after_they_were_sent_or_are_lost()
     {
-        // Datagrams that are lost, duplicated and reordered.
+        // Use a datagram network that loses, duplicates and reorders messages.
         var scenario = WorldKinds.Named("queued-inputs").Expand(3, members: 3);
         scenario = scenario with
         {
@@ -50,7 +52,7 @@ public class DrawingTests
         Assert.Equal(outcome.Faults[FaultClass.Loss], flights.Count(static flight => flight.Loss == "lost in the network"));
         Assert.Equal(outcome.Faults[FaultClass.Duplicate], flights.Count(static flight => flight.IsCopy));
         Assert.All(flights, static flight => Assert.True(flight.Arrives > flight.Sent || flight.LostAt >= flight.Sent));
-        Assert.Contains(flights, static flight => flight.From >= 3);   // from a client
+        Assert.Contains(flights, static flight => flight.From >= 3);   // nodes 0 to 2 are members, so this is from a client
         var layers = flights.Where(static flight => flight.Connection == 0)
             .Select(static flight => PeerText.Of(flight.Frames).Layer).ToList();
         foreach (var layer in (Layer[])[Layer.Elections, Layer.Replication, Layer.Heartbeats])
@@ -113,7 +115,10 @@ public class DrawingTests
         Assert.False(root.TryGetProperty("violation", out _));
     }
 
-    /// <summary>The busy client would exhaust the page's message limit long before the lock changes hands.</summary>
+    /// <summary>
+    /// The diagram holds a limited number of messages. The busy client would use them up long before the lock holder crashes, so in that
+    /// case the diagram must start later.
+    /// </summary>
     [Theory]
     [InlineData(""), InlineData("client 3 workload=writer think=1ms")]
     public void The_page_has_the_messages_of_the_first_takeover_and_ignores_releases(string busyClient)

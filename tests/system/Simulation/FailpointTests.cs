@@ -3,7 +3,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>A fault can force a rare branch of the kernel, or wait until a failpoint is reached.</summary>
+/// <summary>
+/// Tests failpoints, which let a scenario force the kernel into a rare branch, or inject a fault exactly when the kernel reaches a given
+/// point.
+/// </summary>
 public sealed class FailpointTests
 {
     [Fact]

@@ -3,7 +3,8 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// Corruption is permitted as long as a majority has each entry intact. If entries are lost anyway, the atlas can prove it.
+/// Tests the fault atlas, which lets the simulator corrupt a disk only if every log entry stays intact on a majority. If injected
+/// corruption still destroys acknowledged entries, the atlas proves it, so that the kernel is not blamed.
 /// </summary>
 public class FaultAtlasTests
 {

@@ -8,7 +8,10 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Fleets of light clients and their checker. The large outages are the files <c>scenarios/fleet-*.scenario</c>.</summary>
+/// <summary>
+/// Tests simulated fleets (groups of identical lightweight clients) and their checker. Large-scale outages are tested by
+/// <c>scenarios/fleet-*.scenario</c>.
+/// </summary>
 public class FleetTests
 {
     private const string Small = """

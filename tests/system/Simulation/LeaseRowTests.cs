@@ -5,8 +5,8 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// The alternative to the recipes: a master with a lease in a database row. The row is always correct and the clocks are perfect, but there
-/// can still be two masters. See <c>simulation/stale-master.md</c>.
+/// Demonstrates the pitfalls of electing a leader with a lease in a database row instead of with Quorate's recipes. Even with a correct
+/// database and perfect clocks, there can be two leaders. See <c>simulation/stale-master.md</c>.
 /// </summary>
 public class LeaseRowTests
 {
@@ -14,7 +14,10 @@ public class LeaseRowTests
 
     private TrueTime _now = TrueTime.Start;
 
-    /// <summary>update lease set owner = :me, until = now() + 2 s where owner = :me or until &lt; now()</summary>
+    /// <summary>
+    /// Models a lease in a database row, which a client acquires with this SQL statement:
+    /// <c>update lease set owner = :me, until = now() + 2 s where owner = :me or until &lt; now()</c>
+    /// </summary>
     private sealed class Row
     {
         private string _owner = "";
@@ -34,7 +37,8 @@ public class LeaseRowTests
     {
         var (row, checker) = (new Row(), new LockExclusion(() => _now, isWithinBound: true));
         Assert.True(row.TryTake("a", At(0)));
-        var received = At(1);                                   // the reply took a second, and then the connection is lost
+        // The reply takes a second to arrive. Client "a" then loses its connection, so it never renews the lease.
+        var received = At(1);
         checker.Acquired(Master("a", until: received + Term));
         At(1.9);
         Assert.False(row.TryTake("b", _now));
@@ -63,7 +67,7 @@ public class LeaseRowTests
     {
         var (row, ledger) = (new Row(), new FencedResource("ledger", () => _now, static _ => { }));
         Assert.True(row.TryTake("a", At(0)));
-        var mayAct = At(1) < At(0) + Term;                   // it checks the lease and is suspended
+        var mayAct = At(1) < At(0) + Term;                   // client "a" finds its lease valid, and is then paused before it writes
         At(4);
         Assert.True(row.TryTake("b", _now));
         Assert.True(ledger.Act("b", default, mayAct: true, "b's report"));

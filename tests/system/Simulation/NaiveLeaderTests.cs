@@ -2,7 +2,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>Leaders without a lease: faults can target them, and their overlaps are counted but are not violations.</summary>
+/// <summary>
+/// Tests the "naive" workload, whose clients act as leader without checking a lease. Faults can target such a leader. Two of them acting at
+/// once is expected, so it is counted but does not fail the run.
+/// </summary>
 public sealed class NaiveLeaderTests
 {
     private const string Cut = "at 3s cut holder | others for 9s";

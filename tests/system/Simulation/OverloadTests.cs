@@ -3,7 +3,9 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The worlds with a steady load and a trigger, and their checker.</summary>
+/// <summary>
+/// Tests the overload scenarios, which disturb a cluster under steady load, and the checker that verifies that the cluster recovers.
+/// </summary>
 public class OverloadTests
 {
     [Theory]

@@ -4,17 +4,25 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The record of planted bugs agrees with the checkers, the worlds and the scenarios. These tests run no world.</summary>
+/// <summary>
+/// Tests that the list of planted bugs (tests/planted-bugs/catches.txt) is consistent with the simulator's checkers, worlds and scenario
+/// files. These tests run no simulations.
+/// </summary>
 public sealed partial class PlantedBugRecordTests
 {
-    /// <summary>The checkers that are not the first to report any planted bug. This list may only get shorter.</summary>
+    /// <summary>
+    /// The checkers that have no planted bug to prove that they work, because they are never the first to report one. Do not add to this
+    /// list.
+    /// </summary>
     private static readonly string[] WithoutPlantedBug =
     [
         "CommittedHistory", "Durability", "WriteIdentities", "WingGong", "MonotonicReads", "SessionOrder", "EphemeralOwnership",
         "StaleMaster", "AuditSecrecy", "StepWork", "BoundedMemory", "Exception", "Protocol", "Determinism",
     ];
 
-    /// <summary>The subclasses of <see cref="Checker"/> that report nothing under their own name.</summary>
+    /// <summary>
+    /// Subclasses of <see cref="Checker"/> that never report a violation under their own name, and so need no planted bug.
+    /// </summary>
     private static readonly string[] Helpers = ["DiagramData", "FaultAtlas", "Liveness", "TokenOrder", "UsefulWorkMeter"];
 
     private static readonly string ScenarioFolder = Path.Combine(DotnetCommand.Root, "tests", "system", "Simulation", "scenarios");

@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The scenario of a planted bug shrinks to a readable size, and the drawing shows the place of the violation.</summary>
+/// <summary>
+/// Tests that the shrinker reduces a scenario that exposes a planted bug to a readable size, and that the HTML diagram shows the violation.
+/// </summary>
 [Slow]
 public sealed class PlantedBugShrinkTests : IDisposable
 {
@@ -27,7 +29,8 @@ public sealed class PlantedBugShrinkTests : IDisposable
         Assert.Equal(FaultKind.Crash, Assert.Single(small.Faults).Kind);
         Assert.InRange(small.Clients.Count, 1, 3);
         Assert.True(small.Storm < before.Storm);
-        Assert.Null(Outcome.Of(small with { Calm = before.Calm }).Violation);   // the shipped kernel does not have this bug
+        // The same scenario passes with the production kernel, which has no planted bug.
+        Assert.Null(Outcome.Of(small with { Calm = before.Calm }).Violation);
 
         var drawn = await File.ReadAllTextAsync(page, cancel);
         Assert.Contains("\"checker\":\"SpuriousFailure\"", drawn, StringComparison.Ordinal);

@@ -3,13 +3,14 @@ using System.Diagnostics;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// The swarm finds each planted bug at its recorded seed, and the shipped kernel passes the same seeds. One process runs them all
-/// (<c>quorate-planted-bugs --replay</c>). If a recorded seed no longer shows its bug, the process searches for another.
+/// Tests that the simulator detects each planted bug with the seed recorded in catches.txt, and that the production kernel passes the same
+/// seeds. One process (<c>quorate-planted-bugs --replay</c>) runs all seeds. If a seed no longer exposes its bug, that process searches for
+/// another seed.
 /// </summary>
 [Slow]
 public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixture<PlantedBugTests.Replay>
 {
-    /// <summary>The names of the recorded bugs.</summary>
+    /// <summary>The names of the planted bugs listed in catches.txt.</summary>
     public static TheoryData<string> Recorded =>
         [.. File.ReadLines(Record).Where(static line => line[0] != '#').Select(static line => line.Split(' ')[0])];
 
@@ -19,7 +20,8 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     {
         get
         {
-            // hosts/quorate/bin/[configuration]/[framework]/quorate.dll
+            // The command is hosts/quorate/bin/[configuration]/[framework]/quorate.dll, so the repository root is five levels above its
+            // directory.
             var command = new FileInfo(QuorateProcess.CommandFile()).Directory!;
             return command.Parent!.Parent!.Parent!.Parent!.Parent!;
         }
@@ -66,7 +68,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     [Fact]
     public async Task An_unknown_bug_name_is_a_usage_error() => Assert.Equal(2, (await Run("Unheard")).Code);
 
-    /// <summary>Runs the program with the planted bugs.</summary>
+    /// <summary>Runs <c>quorate-planted-bugs</c>, the simulator build that contains the planted bugs, with the given arguments.</summary>
     internal static Task<(int Code, string Output, string Errors)> Run(params string[] arguments) => RunIn(ProgramFolder(), arguments);
 
     internal static string ProgramFolder()
@@ -75,7 +77,10 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
         return Path.Combine(Root.FullName, "tests", "planted-bugs", "bin", command.Parent!.Name, command.Name);
     }
 
-    /// <summary>Runs the copy of the program in the given directory, which reads catches.txt from the enclosing repository.</summary>
+    /// <summary>
+    /// Runs the copy of <c>quorate-planted-bugs</c> in the given directory. It reads catches.txt from the repository that contains that
+    /// directory.
+    /// </summary>
     internal static async Task<(int Code, string Output, string Errors)> RunIn(string folder, params string[] arguments)
     {
         var cancel = TestContext.Current.CancellationToken;
@@ -91,7 +96,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
         return (process.ExitCode, await output, await errors);
     }
 
-    /// <summary>The output of the replay.</summary>
+    /// <summary>A fixture that runs <c>quorate-planted-bugs --replay</c> once, and shares its output among the tests.</summary>
     public sealed class Replay : IAsyncLifetime
     {
         /// <summary>The lines of the output, one for each planted bug.</summary>

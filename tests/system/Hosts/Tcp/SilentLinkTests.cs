@@ -6,7 +6,8 @@ using Quorate.Tests.Hosts.Clients;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Idle, slow and silent peer links over real sockets. Most tests trigger the keepalive checks directly, without the timer.
+/// Tests the keepalive of idle, slow and unresponsive peer connections over real sockets. Most tests call the keepalive check directly
+/// instead of waiting for its timer.
 /// </summary>
 public sealed class SilentLinkTests : IDisposable
 {
@@ -89,7 +90,8 @@ public sealed class SilentLinkTests : IDisposable
         UntilReceived(link, () => socket.Send(secret is null ? frameHead : recordHead));
         for (var round = 0; round < 20; round++)
         {
-            one.Send(two, [1]);   // prevents pings, whose replies would keep the link up
+            // Keep sending, so that member 1 sends no keepalive pings. Their replies would keep the link up even without the single bytes.
+            one.Send(two, [1]);
             Check(link, seconds: 8);
             UntilReceived(link, () => socket.Send(new byte[1]));
         }

@@ -5,7 +5,9 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The admission gate with real sockets whose data and FIN arrive before the server accepts them.</summary>
+/// <summary>
+/// Tests how admission control treats clients that send data and half-close their sockets before the server has accepted them.
+/// </summary>
 public sealed class SocketGateTests
 {
     private static readonly Dictionary<string, byte[]> Messages = new()
@@ -34,7 +36,8 @@ public sealed class SocketGateTests
         var taken = new QueuedInput[1];
         while (taken[0].Kind != InputKind.ClientOpened)
         {
-            // A connection that has reached the server also counts as abandoned later, so the mailbox is read after the count.
+            // Read the Abandoned counter before the mailbox. A connection that was passed to the server is also counted as abandoned later,
+            // so the opposite order could miss its input and conclude that it was dropped.
             var isAbandoned = services.Gate.Report.Abandoned > 0;
             var count = await Task.Run(() => mailbox.Take(taken, TimeSpan.FromMilliseconds(100)), cancel);
             if (isAbandoned && count == 0)

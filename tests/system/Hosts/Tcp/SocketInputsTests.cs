@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A single connection must not monopolize the thread that polls all sockets.</summary>
+/// <summary>Tests that a single connection cannot monopolize the thread that polls all sockets.</summary>
 public sealed class SocketInputsTests
 {
     [Theory(Timeout = 60_000)]

@@ -104,7 +104,7 @@ public sealed class SocketOutputTests : IDisposable
         _transport.Room = room;
         var large = Bytes(10, 100_000);
         Assert.True(output.Append(Bytes(0, 10)) && output.Append(large));
-        Array.Clear(large);   // as when the kernel reuses the buffer
+        Array.Clear(large);   // The server reuses its reply buffer after Append returns, so the unsent part must have been copied.
         Assert.Equal(Math.Min(room, 100_010), _transport.Sent.Length);
         Assert.InRange(budget.UnsentBytes, Math.Max(0, 100_010 - room), Math.Max(0, 100_020 - room));
         Assert.True(output.Append(Bytes(100_010, 50_000)));
@@ -156,7 +156,8 @@ public sealed class SocketOutputTests : IDisposable
         using var newest = Waiting("newest", 160_000);
         reading.MakeRoom(1 << 16);
 
-        // The evicted output's send is still pending at the second call, which must not evict another client.
+        // The first call evicts a client. The second call must not evict another one, even though the evicted client's send is still
+        // pending.
         budget.MakeRoom();
         budget.MakeRoom();
         Assert.Equal([("stopped", 10_000)], evicted);
@@ -186,7 +187,10 @@ public sealed class SocketOutputTests : IDisposable
         }
     }
 
-    /// <summary>In each step, a client either gets a reply of a random size or reads its pending send.</summary>
+    /// <summary>
+    /// Each step is a pair (client, bytes). If bytes is positive, a reply of that size is queued for the client. Otherwise the client
+    /// reads, which completes the server's pending send.
+    /// </summary>
     [Fact]
     public void Output_evictions_match_a_least_recently_active_model() =>
         Gen.Select(Gen.Int[0, 4], Gen.Int[-40, 80]).Array[0, 60].Sample(static steps =>

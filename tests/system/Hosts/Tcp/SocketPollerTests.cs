@@ -4,7 +4,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The poller with real sockets. The test plays the polling thread.</summary>
+/// <summary>
+/// Tests <c>SocketPoller</c> with real sockets. Each test drives the poller itself, in place of the server's polling thread.
+/// </summary>
 public sealed class SocketPollerTests : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -113,7 +115,9 @@ public sealed class SocketPollerTests : IDisposable
         _poller.Receive();
     }
 
-    /// <summary>Opens a connection, and returns when the bytes of its client have arrived.</summary>
+    /// <summary>
+    /// Opens a connection, sends the given number of bytes from the client, and waits until the server's socket can read them.
+    /// </summary>
     private (Socket Client, PolledTransport Transport) ConnectAndSend(int bytes)
     {
         var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

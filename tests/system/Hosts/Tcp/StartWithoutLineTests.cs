@@ -6,7 +6,10 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>How member 3 is configured from its data directory when the members file lists only members 1 and 2.</summary>
+/// <summary>
+/// Tests that a member that is missing from the members file gets its id and addresses from its data directory. Here, member 3 starts with
+/// a file that lists only members 1 and 2.
+/// </summary>
 public sealed class StartWithoutLineTests : IDisposable
 {
     private const string Others = "server.1=host1:2888:3888\nserver.2=host2:2888:3888\n";

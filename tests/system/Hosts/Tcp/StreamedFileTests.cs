@@ -6,7 +6,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>ZooKeeper's logs and snapshots are streamed instead of being loaded into memory whole.</summary>
+/// <summary>Tests that ZooKeeper's transaction logs and snapshots are streamed instead of being loaded into memory whole.</summary>
 public sealed class StreamedFileTests : IDisposable
 {
     private const int Records = 160, RecordBytes = 100_000, Allowed = Records * RecordBytes / 4;
@@ -35,10 +35,12 @@ public sealed class StreamedFileTests : IDisposable
     {
         var log = new LogFile();
         for (var zxid = 1; zxid <= Records; zxid++)
-            log.SetData(zxid, "/missing", new('B', RecordBytes), zxid);   // 'B' is ZooKeeper's end-of-record marker
+            // Fill the data with 'B', ZooKeeper's end-of-record marker, so that a record with a corrupt length still appears to end
+            // properly.
+            log.SetData(zxid, "/missing", new('B', RecordBytes), zxid);
         var bytes = log.Bytes();
         if (isCorrupt)
-            bytes[25] ^= 0x80;   // adds 8 MiB to the first length
+            bytes[25] ^= 0x80;   // adds 8 MiB to the length field of the first record
         Write("log.1", bytes);
 
         var files = ZooKeeperFiles.Of(_folder.Path);

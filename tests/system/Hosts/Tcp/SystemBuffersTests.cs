@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>How much Linux buffers for a socket whose peer does not read.</summary>
+/// <summary>Tests that the data that Linux buffers for a client that does not read is limited and measured.</summary>
 public sealed class SystemBuffersTests
 {
     [Fact]

@@ -4,7 +4,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>One member's peer links, without a kernel. A test thread records the inputs in place of the kernel thread.</summary>
+/// <summary>
+/// A test harness that runs one member's real peer networking without the server kernel. A background thread records the connects,
+/// disconnects and frames that the kernel would receive.
+/// </summary>
 internal sealed class TestPeer : IDisposable
 {
     private readonly object _gate = new();
@@ -83,7 +86,10 @@ internal sealed class TestPeer : IDisposable
         _links.Start();
     }
 
-    /// <summary>Sends frames. First waits until this side has seen the link come up, because the other side may see it earlier.</summary>
+    /// <summary>
+    /// Sends frames to the given member. First waits until this member has registered the connection, because the other member may have
+    /// reported it as connected earlier.
+    /// </summary>
     public void Send(TestPeer to, params byte[][] frames)
     {
         Assert.True(SpinWait.SpinUntil(() => Of(to).Length > 0, TimeSpan.FromMinutes(1)), $"{Id} has no link with {to.Id}.");
@@ -95,14 +101,17 @@ internal sealed class TestPeer : IDisposable
         }
     }
 
-    /// <summary>Returns the inputs from a member, in order.</summary>
+    /// <summary>Returns the recorded connects, disconnects and frames from the given member, in order.</summary>
     public (InputKind Kind, byte[] Bytes)[] Of(TestPeer other)
     {
         lock (_gate)
             return [.. _events.Where(e => e.From == other.Id.Value).Select(e => (e.Kind, e.Bytes))];
     }
 
-    /// <summary>Waits until an input has arrived a number of times. If it does not, the error contains the log.</summary>
+    /// <summary>
+    /// Waits until <paramref name="times"/> inputs of the given kind have arrived from <paramref name="other"/>. After 60 s, fails the test
+    /// and shows this member's log.
+    /// </summary>
     public async Task Until(InputKind kind, TestPeer other, int times, CancellationToken cancel)
     {
         for (var begun = Environment.TickCount64; Of(other).Count(e => e.Kind == kind) < times; await Task.Delay(5, cancel))

@@ -1,7 +1,8 @@
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Members with 0.0.0.0 in their own server lines, as in compose files. The member list contains the addresses that the others use.
+/// Tests clusters in which each member has 0.0.0.0 in its own <c>server.N</c> line, as is common with Docker Compose. The cluster's member
+/// list must still contain the addresses at which the other members reach it.
 /// </summary>
 [Slow]
 public sealed class WildcardAddressTests : IAsyncDisposable

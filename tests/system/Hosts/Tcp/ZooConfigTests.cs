@@ -14,7 +14,9 @@ public class ZooConfigTests
     private const string Least = "dataDir=/d\nclientPort=2181\n";
     private const string Prometheus = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
-    /// <summary>All supported keys, with an example and its effect.</summary>
+    /// <summary>
+    /// Test cases for the supported keys: the key, an example value, a function that reads the affected option, and its expected value.
+    /// </summary>
     public static readonly TheoryData<string, string, Func<ServerOptions, object?>, object?> Honoured = new()
     {
         { "dataDir", "/x", o => o.DataDir, "/x" },
@@ -161,7 +163,7 @@ public class ZooConfigTests
         }, { "authProvider.x509", "org.apache.zookeeper.server.auth.X509AuthenticationProvider" },
     };
 
-    /// <summary>Invalid values, and a part of the error message.</summary>
+    /// <summary>Test cases for invalid values: the key, the value, and text that the error message must contain.</summary>
     public static readonly TheoryData<string, string, string> Refused = new()
     {
         { "tickTime", "abc", "a whole number from 1 to 86400000 (milliseconds)" },
@@ -241,7 +243,10 @@ public class ZooConfigTests
         Assert.Empty(ConfigKeys.Honoured.Select(key => key.Name).Except(tested));
     }
 
-    /// <summary>The limits without a key concern the log, the disk or other members, or tune the scheduler.</summary>
+    /// <summary>
+    /// The limits listed in <c>others</c> need no configuration key, because they apply to the log, the disk or other members, or only tune
+    /// scheduling.
+    /// </summary>
     [Fact]
     public void Every_limit_that_protects_a_server_from_its_clients_has_a_key()
     {

@@ -2,7 +2,7 @@ using Quorate.Hosts.Embedded;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The documents for operators describe each key, and each limit with its key.</summary>
+/// <summary>Tests that the operator documentation covers every configuration key and every configurable limit.</summary>
 public sealed class ConfigurationTests
 {
     private static readonly string ConfigurationText = MarkdownFile.Of("hosts/docs/operating/configuration.md").Text;

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>Documents name only source files that exist.</summary>
+/// <summary>Tests that every C# file mentioned in a Markdown document exists.</summary>
 public sealed partial class FileNameTests
 {
     private static readonly string[] Sources =

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>Each guarantee in kernel/docs/guarantees.md names checks that exist, and each liveness property names a planted bug.</summary>
+/// <summary>
+/// Tests that each guarantee in kernel/docs/guarantees.md cites existing tests or simulator properties that verify it, and that each
+/// documented liveness property cites a planted bug that the simulator detects.
+/// </summary>
 public sealed partial class GuaranteeTests
 {
     private static readonly string[] Sources =
@@ -48,7 +51,10 @@ public sealed partial class GuaranteeTests
     private static IEnumerable<string> ChecksOf(string promise) =>
         ChecksPattern().Match(promise).Groups["check"].Captures.Select(static check => check.Value);
 
-    /// <summary>Where several classes have the same name, the page must also give the folder.</summary>
+    /// <summary>
+    /// Returns whether the name matches exactly one file, and that file contains tests. If several test classes share a name, guarantees.md
+    /// must therefore prefix it with the directory.
+    /// </summary>
     private static bool IsTestClass(string name) =>
         FilesOf(name, "tests/") is [var file] && TestPattern().IsMatch(Read(file));
 

@@ -74,7 +74,8 @@ public sealed class GuideExampleTests(QuorateFixture quorate) : IClassFixture<Qu
     private async Task CheckProgram(string language, Func<string, ProcessStartInfo> startOf)
     {
         var server = await ((IServerFixture)quorate).Server();
-        // Each program gets a path of its own: kazoo fails if the server deletes Curator's container while kazoo uses it.
+        // Give each language its own lock path. Curator creates the path as a container znode, which the server could delete while the
+        // Python example is using it, and kazoo would then fail.
         var code = MarkdownFile.Of("hosts/docs/clients/languages.md").Blocks(language).Single()
             .Replace("127.0.0.1:2181", server.Endpoint, StringComparison.Ordinal)
             .Replace("/printer", $"/{language}", StringComparison.Ordinal);

@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The limit on the width of code.</summary>
+/// <summary>Tests that C# source lines stay within the column limit.</summary>
 public sealed class LengthTests
 {
     private const int ColumnsMax = 140;
@@ -15,7 +15,10 @@ public sealed class LengthTests
         where line.Item.Length > ColumnsMax && !BeginsInString(source, line.Index)
         select $"{Path.GetFileName(source)}:{line.Index + 1}");
 
-    /// <summary>Returns whether a line is part of a string with several lines, where a line break would change the value.</summary>
+    /// <summary>
+    /// Returns whether the given line starts inside a multi-line string literal. Such a line is exempt, because wrapping it would change
+    /// the string.
+    /// </summary>
     private static bool BeginsInString(string source, int line)
     {
         var tree = CSharpSyntaxTree.ParseText(File.ReadAllText(source));

@@ -41,7 +41,7 @@ internal sealed partial class MarkdownFile
                 var anchor = AnchorOf(heading.Groups[1].Value);
                 for (var i = 1; !anchors.Add(i == 1 ? anchor : $"{anchor}-{i - 1}"); i++)
                 {
-                    // Try the next number.
+                    // The anchor is already taken, so try the next numeric suffix.
                 }
             }
             return anchors;
@@ -70,7 +70,9 @@ internal sealed partial class MarkdownFile
     public IEnumerable<string> Blocks(string language) =>
         Text.ReplaceLineEndings("\n").Split($"```{language}\n").Skip(1).Select(static rest => rest.Split("```")[0]);
 
-    /// <summary>Removes inline code that looks like a link, but keeps the code in the text of links.</summary>
+    /// <summary>
+    /// Removes inline code spans that contain link syntax, so that they are not mistaken for links. Other code spans are kept.
+    /// </summary>
     private static string WithoutQuotedLinks(string text) => InlineCodePattern().Replace(
         text, static code => code.Value.Contains("](", StringComparison.Ordinal) ? "" : code.Value);
 

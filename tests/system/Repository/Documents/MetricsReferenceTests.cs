@@ -6,7 +6,9 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The metrics reference is generated from the Prometheus metrics page.</summary>
+/// <summary>
+/// Tests that the metrics reference matches the server's Prometheus output. Set QUORATE_REWRITE=1 to regenerate the reference.
+/// </summary>
 public sealed partial class MetricsReferenceTests
 {
     private const string TableStart = "|---|---|---|---|\n";
@@ -33,7 +35,9 @@ public sealed partial class MetricsReferenceTests
         Assert.All(rows, static row => Assert.Contains(row.Value, Reference.Text, StringComparison.Ordinal));
     }
 
-    /// <summary>Renders the page from a made-up state, because no real server reports all metrics simultaneously.</summary>
+    /// <summary>
+    /// Renders the Prometheus metrics page from a synthetic server state, because a real server never reports all metrics at once.
+    /// </summary>
     private static async Task<string> PageWithAllMetrics()
     {
         using var folder = new TempFolder();

@@ -4,7 +4,9 @@ using Quorate.Simulation.Stories;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>Checks the documents' deep links into the stories of <c>quorate play</c>.</summary>
+/// <summary>
+/// Tests the links in the documentation that open a <c>quorate play</c> story at a given time, with given player moves already made.
+/// </summary>
 public sealed partial class PlayLinkTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The first program of the README, and the Python program to which it links.</summary>
+/// <summary>Tests that the README's first C# example interoperates with the Python example that it links to.</summary>
 [Slow]
 public sealed class PythonExampleTests
 {

@@ -3,13 +3,15 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>Comments and documents refer only to files and headings that exist.</summary>
+/// <summary>Tests that comments and documents refer only to files and headings that exist.</summary>
 public sealed partial class ReferenceTests
 {
     [Fact]
     public void Links_in_documents_lead_to_a_file_and_to_a_heading_in_it() => CheckLinks(MarkdownFile.All);
 
-    /// <summary>The web site takes its table of contents from the index.</summary>
+    /// <summary>
+    /// The website builds its table of contents from this index, so an unlisted guide would be missing from the navigation.
+    /// </summary>
     [Fact]
     public void The_index_lists_each_guide()
     {
@@ -33,7 +35,7 @@ public sealed partial class ReferenceTests
         var documents = Directory.GetFiles(package.Path, "*.md", SearchOption.AllDirectories).Select(static it => MarkdownFile.Find(it)!);
         Assert.True(documents.Sum(static document => document.Links.Count()) > 100);
         CheckLinks(documents);
-        // Link rewriting must leave code unchanged, even if it looks like a link, as RULE:[2:$1](name) does.
+        // The packaging script rewrites links. It must not change code that only looks like a Markdown link, such as RULE:[2:$1](name).
         foreach (var copy in documents)
         {
             var original = MarkdownFile.Find(Path.Combine(DotnetCommand.Root, Path.GetRelativePath(package.Path, copy.Path)))!;

@@ -1,9 +1,12 @@
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The run of <c>dotnet test</c> without the slow tests.</summary>
+/// <summary>Prints a reminder when <c>dotnet test</c> runs without the slow tests.</summary>
 public sealed class ShortRunTests
 {
-    /// <summary>Tells the reader of the output what a short run has left out. The runner prints the name of a skipped test.</summary>
+    /// <summary>
+    /// This test checks nothing. It is skipped when the slow tests are excluded, so that the test runner prints its name as a hint on how
+    /// to include them.
+    /// </summary>
     [Fact]
     public void The_slow_tests_run_only_with_the_variable_QUORATE_ALL_TESTS_set_to_true() => Assert.SkipUnless(
         Environment.GetEnvironmentVariable("CI") == "true" || Environment.GetEnvironmentVariable("QUORATE_ALL_TESTS") == "true",

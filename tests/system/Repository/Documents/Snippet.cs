@@ -18,7 +18,7 @@ internal static class Snippet
         global using System.Threading.Tasks;
         """;
 
-    /// <summary>The declarations that examples in the documents assume.</summary>
+    /// <summary>The using directives that documentation snippets may omit.</summary>
     private const string Surroundings = """
         using Quorate;
         using Quorate.Hosts.Memory;
@@ -78,7 +78,8 @@ internal static class Snippet
     }
 
     /// <summary>
-    /// Compiles a program, or statements or members inside of the usual declarations. Returns null, or the shortest list of errors.
+    /// Tries to compile the snippet as a whole program, as a method body, and as class members. Returns null if any attempt succeeds, or
+    /// else the shortest of the three error outputs.
     /// </summary>
     public static string? Errors(string code)
     {

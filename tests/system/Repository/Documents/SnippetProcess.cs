@@ -6,10 +6,10 @@ namespace Quorate.Tests.Repository.Documents;
 /// <summary>Runs an example program from a document in its own process and directory.</summary>
 internal static class SnippetProcess
 {
-    /// <summary>Runs a program until it ends, or until its host has started. Returns the lines that it has printed.</summary>
+    /// <summary>Runs the given program until it exits or prints "Application started", and returns the lines that it printed.</summary>
     /// <param name="code">The program.</param>
     /// <param name="port">The port of the server that takes the place of 127.0.0.1:2181.</param>
-    /// <param name="cancel">Ends the wait.</param>
+    /// <param name="cancel">Cancels the wait for the program.</param>
     public static async Task<IReadOnlyList<string>> Run(string code, int port, CancellationToken cancel)
     {
         using var folder = new TempFolder();
@@ -55,7 +55,9 @@ internal static class SnippetProcess
         Directory.CreateSymbolicLink(folder["Billing"], Path.Combine(DotnetCommand.Root, "hosts", "samples", "Billing"));
     }
 
-    /// <summary>Returns the list of dependencies that a build would write. Orleans reads it.</summary>
+    /// <summary>
+    /// Returns the contents of a deps.json file like the one that a normal build generates. The Orleans example needs that file.
+    /// </summary>
     private static string Dependencies(string[] assemblies) => $$"""
         {
           "runtimeTarget": { "name": "{{AppContext.TargetFrameworkName}}" },

@@ -4,8 +4,8 @@ using Quorate.Tests.Hosts.Tcp;
 namespace Quorate.Tests.Repository.Documents;
 
 /// <summary>
-/// The C# examples in the documents compile. Those of the README, the package pages and the short guides also run: as programs that print
-/// what their comments say, or as parts of a sample with its own tests.
+/// Tests that all C# examples in the documentation compile. The examples in the README, the package pages and the short guides must also
+/// work: each either prints the output shown in its comments, or is an excerpt from a sample that has its own tests.
 /// </summary>
 [Slow]
 public sealed partial class SnippetTests
@@ -102,7 +102,8 @@ public sealed partial class SnippetTests
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder.Path, cancel);
         await using (var setup = new QuorateConnection($"127.0.0.1:{server.Port}"))
-            await setup.EnsureExistsAsync("/config/orders", cancel);   // the root of one page's required settings
+            // One package's example loads required configuration from this znode, so it must exist.
+            await setup.EnsureExistsAsync("/config/orders", cancel);
         foreach (var snippet in MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
         {
             var program = Snippet.Complete(snippet.Replace("seeds: 100", "seeds: 2", StringComparison.Ordinal));
@@ -113,7 +114,10 @@ public sealed partial class SnippetTests
     private static IEnumerable<string> Promised(string code) =>
         PrintedLine().Matches(code).Select(static line => line.Groups[1].Value.Trim());
 
-    /// <summary>Checks that a snippet has only lines of the sample or test file that its first line names, in the same order.</summary>
+    /// <summary>
+    /// Checks that the snippet is an excerpt of the source file named in its first line: all other lines must appear in that file, in
+    /// order. Returns an error message, or null if they do.
+    /// </summary>
     private static string? DifferenceFromSample(string snippet)
     {
         var name = SampleFile().Match(snippet).Groups[1].Value;

@@ -4,7 +4,10 @@ using Quorate.Hosts.Embedded;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>Public names cannot change after a release, so they must use the guides' terms, not the code's internal ones.</summary>
+/// <summary>
+/// Tests that public names use the terms of the user guides ("directory", "reject") rather than the code's internal terms ("folder",
+/// "refuse"), because public names cannot change after a release.
+/// </summary>
 public sealed partial class VocabularyTests
 {
     [Fact]

@@ -5,7 +5,8 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.Repository.Documents;
 
 /// <summary>
-/// Kills the witness guide's example programs while they hold a lock. The witness runs with the arguments from the deployment files.
+/// Tests the examples in the witness guide. Each example is killed while it holds a lock, and the witness must close its session to release
+/// the lock. The witness runs with the arguments from the systemd unit or the Kubernetes sidecar manifest.
 /// </summary>
 [Slow]
 public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture zooKeeper)
@@ -45,7 +46,10 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         Assert.Equal(0, await witness.Exit(cancel));
     }
 
-    /// <summary>Under QEMU, /proc/self/stat of a forked process has the parent's start time, which looks like a reused pid.</summary>
+    /// <summary>
+    /// Under QEMU, /proc/self/stat in a forked process reports the parent's start time. The witness would take that mismatch for a reused
+    /// pid, and conclude that the live client had exited.
+    /// </summary>
     [Fact]
     public void No_witness_example_reads_proc_self_stat() => Assert.DoesNotContain(
         File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md")).Split("```"),
@@ -70,9 +74,11 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         try
         {
             Assert.Equal("I hold the lock.", await holder.StandardOutput.ReadLineAsync(Cancel));
-            while (Directory.GetFiles(folder.Path, "*.session").Length == 0)   // Curator's listeners run on another thread
+            // Wait for the session file, which the Java example writes from a Curator listener on another thread.
+            while (Directory.GetFiles(folder.Path, "*.session").Length == 0)
                 await Task.Delay(20, Cancel);
-            // A wrong start time would look like a reused pid.
+            // The session file must contain the holder's real start time. Otherwise the witness would assume that the pid was reused and
+            // that the holder had exited.
             var file = SessionFile.Parse(await File.ReadAllTextAsync(Directory.GetFiles(folder.Path, "*.session").Single(), Cancel));
             if (OperatingSystem.IsLinux())
                 Assert.Equal(new(Linux.Self().Scope, holder.Id, Linux.StartTimeOf(holder.Id)!.Value), file.Owner);
@@ -84,8 +90,8 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
     }
 
     /// <summary>
-    /// Linux truncates a process name to 15 bytes, even in the middle of a character. The Python and Java programs therefore run with a
-    /// name that is invalid UTF-8.
+    /// Returns the command that runs the Python example under a process name that is invalid UTF-8. The examples must tolerate such names
+    /// in /proc, because Linux truncates a name to 15 bytes, even in the middle of a character.
     /// </summary>
     private static ProcessStartInfo Python(string program)
     {

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Repository.Documents;
 
-/// <summary>The workflows for GitHub Actions are valid, and only call scripts that you can run yourself.</summary>
+/// <summary>Tests that the GitHub Actions workflows are valid, and call only scripts that a developer can also run locally.</summary>
 public sealed partial class WorkflowTests
 {
     private static readonly string[] Workflows = Directory.GetFiles(Path.Combine(DotnetCommand.Root, ".github", "workflows"));
@@ -20,7 +20,9 @@ public sealed partial class WorkflowTests
         Workflows.SelectMany(static file => Command().Matches(File.ReadAllText(file))),
         static command => Assert.True(File.Exists(Path.Combine(DotnetCommand.Root, command.Groups[1].Value)), command.Value));
 
-    /// <summary>The owner of an action can move its tag, and would then be able to sign and publish releases.</summary>
+    /// <summary>
+    /// The owner of a third-party action could point its tag at malicious code, which could then sign and publish our releases.
+    /// </summary>
     [Fact]
     public void The_release_workflow_names_no_third_party_action() => Assert.DoesNotMatch(
         @"uses: (?!actions/|\./)", File.ReadAllText(Path.Combine(DotnetCommand.Root, ".github", "workflows", "release.yml")));

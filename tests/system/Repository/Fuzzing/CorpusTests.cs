@@ -1,6 +1,9 @@
 namespace Quorate.Tests.Repository.Fuzzing;
 
-/// <summary>Replays the fuzzing corpus, which includes every past finding (tests/fuzz/README.md), without AFL++.</summary>
+/// <summary>
+/// Runs the fuzz targets on the saved corpus as a regression test, without needing AFL++. The corpus includes every input that has ever
+/// exposed a bug (tests/fuzz/README.md).
+/// </summary>
 public class CorpusTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.Repository.Layout;
 
-/// <summary>A test's directory determines its project and namespace (tests/README.md).</summary>
+/// <summary>Tests that the directory of a test file determines its project and namespace (tests/README.md).</summary>
 public sealed class DirectoryTests
 {
     [Theory]

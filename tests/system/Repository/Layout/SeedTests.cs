@@ -2,7 +2,7 @@ using CsCheck;
 
 namespace Quorate.Tests.Repository.Layout;
 
-/// <summary>Property-based tests generate the same cases in every run.</summary>
+/// <summary>Checks that property-based tests are deterministic: they generate the same cases in every run.</summary>
 public sealed class SeedTests
 {
     [Fact]

@@ -3,7 +3,9 @@ using Quorate.Mutation;
 
 namespace Quorate.Tests.Repository.Mutations;
 
-/// <summary>When mutation testing counts a mutant as killed, and how a campaign survives worker crashes and interruptions.</summary>
+/// <summary>
+/// Tests the mutation testing tool: when it counts a mutant as killed, and how it recovers from worker crashes and interrupted runs.
+/// </summary>
 public sealed class CampaignTests
 {
     private static readonly int[] All = [.. Enumerable.Range(0, 8)];

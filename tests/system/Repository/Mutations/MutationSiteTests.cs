@@ -5,7 +5,9 @@ using Quorate.Mutation;
 
 namespace Quorate.Tests.Repository.Mutations;
 
-/// <summary>All mutants of a small method, compiled together and run one at a time.</summary>
+/// <summary>
+/// Tests mutant generation by compiling all mutants of a small method into one assembly and activating them one at a time.
+/// </summary>
 [Slow]
 public sealed class MutationSiteTests
 {

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Repository.Packages;
 
-/// <summary>The generated build date is correct even if git prints extra output or has no commit.</summary>
+/// <summary>Tests that the generated build date is correct even if git prints extra output or the repository has no commits.</summary>
 [Slow]
 public sealed class BuildDateTests
 {
@@ -22,7 +22,7 @@ public sealed class BuildDateTests
         var targets = Path.Combine(DotnetCommand.Root, "hosts", "server", "BuildDate.targets");
         folder.Write("date.proj", $"""<Project><Import Project="{targets}" /><Target Name="CoreCompile" /></Project>""");
 
-        // With GIT_TRACE, git prints further lines.
+        // GIT_TRACE makes git print extra lines, which the build must not mistake for the date.
         var script = $"{prepare}\nGIT_TRACE=1 TZ=Asia/Tokyo '{Tools.Dotnet}' msbuild -t:CoreCompile";
         var (exit, output) = await Script.Run(DotnetCommand.Of(folder.Path, "sh", "-ec", script), TestContext.Current.CancellationToken);
 

@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.Repository.Packages;
 
 /// <summary>
-/// The packages of <c>dotnet pack</c>, installed in a new project whose only package source is the folder, and as a tool. Their
-/// dependencies come from the package cache of this machine, so the test needs no network.
+/// Tests the output of <c>dotnet pack</c> by installing the libraries in a new project and the CLI as a .NET tool, all from a local feed.
+/// Third-party dependencies come from this machine's NuGet cache, so the test needs no network.
 /// </summary>
 [Slow]
 [Collection("builds")]
@@ -53,7 +53,7 @@ public sealed partial class PackageTests
             var options = new QuorateOptions { ConnectionString = $"127.0.0.1:{port}", ConnectTimeout = TimeSpan.FromMinutes(2) };
             await using (await QuorateSession.ConnectAsync(options, Cancel))
             {
-                // The server runs.
+                // Connect only to wait until the server is ready.
             }
             var output = await Dotnet(folder["app"], "run", "--no-build");
             Assert.Equal(Promised(example), output.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
@@ -111,7 +111,8 @@ public sealed partial class PackageTests
     private static Task<string> Dotnet(string folder, params string[] arguments) => DotnetCommand.Run(folder, Cancel, arguments);
 
     /// <summary>
-    /// Creates a configuration with the folder as the only source, and the package cache of this machine for all other packages.
+    /// Returns a nuget.config whose only source is the directory of newly built packages. All other packages come from this machine's NuGet
+    /// cache.
     /// </summary>
     private static string NugetConfig(TempFolder folder) => $"""
         <configuration>

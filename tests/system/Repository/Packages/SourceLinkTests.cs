@@ -6,7 +6,7 @@ using System.Text;
 namespace Quorate.Tests.Repository.Packages;
 
 /// <summary>
-/// Source Link lets a debugger find the sources of the commit from which a package was built.
+/// Tests that packages contain Source Link data, which lets a debugger find the sources of the commit that they were built from.
 /// </summary>
 [Collection("builds")]
 [Slow]
@@ -14,7 +14,7 @@ public sealed class SourceLinkTests
 {
     private const string Remote = "https://github.com/example/quorate";
 
-    /// <summary>The kind of the source link record in a portable PDB.</summary>
+    /// <summary>The GUID that identifies the Source Link record in a portable PDB.</summary>
     private static readonly Guid SourceLink = new("CC110556-A091-4D38-9FEC-25AB9A351A6A");
 
     private static readonly TimeSpan TestTimeout = TimeSpan.FromMinutes(15);

@@ -5,7 +5,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Repository.Purity;
 
-/// <summary>The public API follows .NET's conventions for asynchronous methods.</summary>
+/// <summary>Tests that the public API follows .NET's conventions for asynchronous methods.</summary>
 public sealed class AsynchronousMethodTests
 {
     private static IEnumerable<Type> PublicTypes =>
@@ -28,7 +28,7 @@ public sealed class AsynchronousMethodTests
         Assert.Equal(["BadLock.Acquire"], AsynchronousMethods.DisposableUnawaited([typeof(BadLock)]));
     }
 
-    /// <summary>A type that violates the rules.</summary>
+    /// <summary>A type that deliberately violates the async conventions, to show that the checks detect violations.</summary>
     public sealed class BadLock : IAsyncDisposable
     {
         public static Task<IDisposable> Acquire() => throw new NotSupportedException();

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate.Tests.Repository.Purity;
 
-/// <summary>Checks the names and results of public asynchronous methods.</summary>
+/// <summary>Checks the names and return types of public asynchronous methods.</summary>
 internal static class AsynchronousMethods
 {
     private const BindingFlags Declared =
@@ -15,8 +15,9 @@ internal static class AsynchronousMethods
             .Select(Text);
 
     /// <summary>
-    /// Returns methods that compile in <c>using (Method())</c> without <c>await</c>, because a <see cref="Task"/> is disposable. The caller
-    /// would not hold what it seems to hold, such as a lock. Implementations of foreign interfaces are exempt.
+    /// Returns the asynchronous methods whose return type is itself disposable, as <see cref="Task"/> is. For these, <c>using
+    /// (AcquireAsync())</c> compiles without <c>await</c>, so the block could run without holding the lock. Methods that implement an
+    /// interface from another assembly are exempt.
     /// </summary>
     public static IEnumerable<string> DisposableUnawaited(IEnumerable<Type> types) =>
         Visible(types).Where(static method => IsAsynchronous(method.ReturnType)

@@ -5,8 +5,8 @@ using System.Reflection.PortableExecutable;
 namespace Quorate.Tests.Repository.Purity;
 
 /// <summary>
-/// The references of a compiled assembly, from its metadata. They include code that the compiler generates, for example for foreach and
-/// records, which an analyzer of the source does not see.
+/// Reads a compiled assembly's metadata to find the types and members that it references. Unlike a source analyzer, this also sees
+/// compiler-generated code, such as the code for foreach loops and records.
 /// </summary>
 internal sealed class CompiledAssembly : IDisposable
 {
@@ -61,7 +61,9 @@ internal sealed class CompiledAssembly : IDisposable
         return Sorted(walk.Members.Select(NameOf).OfType<string>());
     }
 
-    /// <summary>The source folder of each outermost type. Types that the compiler adds have none.</summary>
+    /// <summary>
+    /// Maps each top-level type to the directory of its source file. Compiler-generated types have no source file and are omitted.
+    /// </summary>
     public Dictionary<TypeName, string> Folders()
     {
         var folders = new Dictionary<TypeName, string>();
@@ -80,7 +82,7 @@ internal sealed class CompiledAssembly : IDisposable
         _file.Dispose();
     }
 
-    /// <summary>The source files of a type, as far as the symbols name them.</summary>
+    /// <summary>Returns the source files that the PDB records for the given type.</summary>
     private IEnumerable<DocumentHandle> Documents(TypeDefinitionHandle type)
     {
         foreach (var method in _metadata.GetTypeDefinition(type).GetMethods())
@@ -105,7 +107,10 @@ internal sealed class CompiledAssembly : IDisposable
             : null;
     }
 
-    /// <summary>Returns the type definition of a generic instance; nil for arrays, pointers and parameters.</summary>
+    /// <summary>
+    /// Returns the generic type definition of a constructed type, such as List`1 for a list of int. Returns a nil handle for arrays,
+    /// pointers and type parameters.
+    /// </summary>
     private EntityHandle GenericDefinition(TypeSpecification specification)
     {
         var blob = _metadata.GetBlobReader(specification.Signature);

@@ -1,14 +1,16 @@
 namespace Quorate.Tests.Repository.Purity;
 
 /// <summary>
-/// Which folder of the kernel may refer to which: strictly downwards. Consensus does not know znodes, the state machine does not know how
-/// entries are agreed on, storage knows bytes only.
+/// The layering rules for the kernel's source folders: code may depend only on lower layers. For example, consensus knows nothing about
+/// znodes, the state machine knows nothing about consensus, and storage handles only bytes.
 /// </summary>
 internal static class FolderDependencies
 {
     private const string Root = "/kernel/";
 
-    /// <summary>The folder of the server itself. It connects the others, and has types that all of them may use.</summary>
+    /// <summary>
+    /// The top-level kernel/server folder. It contains the code that wires its subfolders together, and shared types that they may all use.
+    /// </summary>
     private const string Server = "server";
 
     /// <summary>The offline tools for data directories. They may refer to any kernel folder, but no lower layer may use them.</summary>
@@ -18,10 +20,13 @@ internal static class FolderDependencies
     private const string Admission = "server/admission", Storage = "server/storage", Consensus = "server/consensus", Tree = "server/tree";
     private const string StateMachine = "server/statemachine", Frontend = "server/frontend", Member = "server/member";
 
-    /// <summary>The top-level types that only the server folder, the tools and the hosts may refer to.</summary>
+    /// <summary>
+    /// The types in kernel/server that wire the components together. Lower layers must not refer to them; only kernel/server itself, the
+    /// tools and the hosts may.
+    /// </summary>
     private static readonly string[] Wiring = ["Server", "Driver`1", "IPorts", "ClientScheduler`1", "IClientPorts", "ScheduledConnection"];
 
-    /// <summary>The parts of the kernel, and the other parts to which each may refer.</summary>
+    /// <summary>Maps each kernel component to the lower-level components that it may depend on.</summary>
     private static readonly Dictionary<string, string[]> Below = new()
     {
         [Primitives] = [],
@@ -40,7 +45,10 @@ internal static class FolderDependencies
         [Member] = [Primitives, Wire, Storage, Consensus, Tree, StateMachine, Frontend, Server],
     };
 
-    /// <summary>The folders inside a part, from the bottom to the top. The files of the part's own folder are above all of them.</summary>
+    /// <summary>
+    /// The subfolders of each component, from the lowest layer to the highest. Files directly in the component's folder form the top layer,
+    /// and may use all of its subfolders.
+    /// </summary>
     private static readonly Dictionary<string, string[]> Layers = new()
     {
         [Storage] = ["files", "superblock", "journal", "snapshots", "recovery"],
@@ -57,7 +65,7 @@ internal static class FolderDependencies
         ],
     };
 
-    /// <summary>The references that go sideways or up.</summary>
+    /// <summary>Returns a description of each type reference that breaks the layering rules.</summary>
     public static IReadOnlyList<string> Violations(params CompiledAssembly[] kernel)
     {
         var folders = Folders(kernel);
@@ -68,7 +76,7 @@ internal static class FolderDependencies
         ];
     }
 
-    /// <summary>The folder of each type, from the root of the kernel.</summary>
+    /// <summary>Maps each type to its source folder, relative to kernel/.</summary>
     public static Dictionary<TypeName, string> Folders(params CompiledAssembly[] kernel) =>
         kernel.SelectMany(static assembly => assembly.Folders()).ToDictionary(
             static pair => pair.Key, static pair => pair.Value[(pair.Value.LastIndexOf(Root, StringComparison.Ordinal) + Root.Length)..]);
@@ -87,7 +95,7 @@ internal static class FolderDependencies
 
     private static bool MayRefer(Dictionary<TypeName, string> folders, TypeName from, TypeName to)
     {
-        // Types of .NET have no folder, and neither have those that the compiler adds.
+        // Framework types and compiler-generated types have no source folder, so the layering rules do not apply to them.
         if (!folders.TryGetValue(from, out var fromFolder) || !folders.TryGetValue(to, out var toFolder))
             return true;
         var isWiring = toFolder is Server && Wiring.Contains(to.Name);
@@ -96,7 +104,7 @@ internal static class FolderDependencies
 
     private static string PartOf(string folder) => string.Join('/', folder.Split('/').Take(2));
 
-    /// <summary>Returns the layer number of a folder within its part, or null if <c>Layers</c> does not list it.</summary>
+    /// <summary>Returns the given folder's layer number within its kernel component, or null if <c>Layers</c> does not list it.</summary>
     private static int? LayerOf(string folder)
     {
         var part = PartOf(folder);

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Repository.Purity;
 
-/// <summary>The types and members that the kernel must not use, because their results depend on more than state and input.</summary>
+/// <summary>The types and members that the kernel must not use, because they perform I/O or would make it nondeterministic.</summary>
 internal static class Forbidden
 {
     private static readonly string[] Namespaces =
@@ -8,7 +8,7 @@ internal static class Forbidden
         "System.IO.",
         "System.Net.",
         "System.Threading.",
-        // LINQ can enumerate a hash table without a reference to its enumerator.
+        // LINQ could iterate over a hash table in its undefined order, and the check for GetEnumerator below would not notice.
         "System.Linq.",
         "System.Collections.Concurrent.",
     ];
@@ -37,7 +37,7 @@ internal static class Forbidden
         "System.DateTimeOffset::get_UtcNow",
         "System.Guid::NewGuid",
         "System.String::GetHashCode",
-        // The order of a hash table is undefined.
+        // The iteration order of a hash table is undefined, so iterating over one is not deterministic.
         "System.Collections.Generic.Dictionary`2::GetEnumerator",
         "System.Collections.Generic.Dictionary`2::get_Keys",
         "System.Collections.Generic.Dictionary`2::get_Values",

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Quorate.Tests.Repository.Purity;
 
-/// <summary>An example for each rule, to show that the purity tests can fail.</summary>
+/// <summary>Deliberately uses APIs that are forbidden in the kernel, to show that the purity tests detect them.</summary>
 internal static class ForbiddenExamples
 {
     public static int All()
@@ -33,7 +33,9 @@ internal static class AsCall
     public static int Value => 1;
 }
 
-/// <summary>Refers to each of the types above in a different way.</summary>
+/// <summary>
+/// Refers to each <c>As...</c> type in the way that its name says, to test that the dependency scan finds every kind of reference.
+/// </summary>
 internal sealed class Referrer : AsBase, IComparable<AsInterface>
 {
     public AsField? Field { get; init; }

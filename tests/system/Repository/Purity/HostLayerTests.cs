@@ -1,11 +1,11 @@
 namespace Quorate.Tests.Repository.Purity;
 
-/// <summary>The folders of the TCP host and of the server form layers: a folder refers only to those below it.</summary>
+/// <summary>Tests that the source folders in hosts/tcp and hosts/server are layered: each depends only on lower layers.</summary>
 public sealed class HostLayerTests
 {
     private const string Root = "/hosts/";
 
-    /// <summary>The folders from the bottom to the top, as hosts/README.md draws them.</summary>
+    /// <summary>The source folders from the lowest layer to the highest, as in the diagram in hosts/README.md.</summary>
     private static readonly string[] Layers =
     [
         "shared", "tcp/primitives", "tcp/telemetry", "tcp/sockets", "tcp/admission", "tcp/queue", "tcp/disk", "tcp/options", "tcp/tls",
@@ -36,7 +36,7 @@ public sealed class HostLayerTests
         var upward = new List<string>();
         foreach (var (from, to) in tcp.TypeReferences().Concat(server.TypeReferences()))
         {
-            // Types of .NET and of the kernel have no folder here.
+            // Skip framework and kernel types, which do not belong to any host layer.
             if (!folders.TryGetValue(from, out var fromFolder) || !folders.TryGetValue(to, out var toFolder))
                 continue;
             if (Array.IndexOf(layers, toFolder) > Array.IndexOf(layers, fromFolder))

@@ -4,7 +4,8 @@ using System.Runtime.CompilerServices;
 namespace Quorate.Tests.Repository.Purity;
 
 /// <summary>
-/// A program that uses the client needs only <c>using Quorate</c>, and a host of the server also <c>using Quorate.Kernel</c>.
+/// Tests that client applications need only <c>using Quorate</c>, and that programs that host the server kernel need only <c>using
+/// Quorate.Kernel</c> in addition.
 /// </summary>
 public sealed class NamespaceTests
 {
@@ -28,13 +29,18 @@ public sealed class NamespaceTests
             new[] { typeof(Zxid), typeof(Kernel.Server) }.SelectMany(static type => type.Assembly.GetExportedTypes()),
             static type => type.Namespace is not ("Quorate" or "Quorate.Kernel"));
 
-    /// <summary>Returns whether a class has only extension methods for types of its namespace. These need no further using.</summary>
+    /// <summary>
+    /// Returns whether the class contains only extension methods, and is in the same namespace as the types that they extend. Callers
+    /// already import that namespace, so they need no extra using directive.
+    /// </summary>
     private static bool ExtendsItsNamespace(Type type) =>
         type.IsDefined(typeof(ExtensionAttribute)) && type.GetMembers(BindingFlags.Public | BindingFlags.Static).All(member =>
             member is MethodInfo method && method.IsDefined(typeof(ExtensionAttribute))
             && method.GetParameters()[0].ParameterType.Namespace == type.Namespace);
 
-    /// <summary>The types in the signature of a member. Properties and events have methods, too.</summary>
+    /// <summary>
+    /// Returns the types in the given member's signature. Properties and events are covered through their accessor methods.
+    /// </summary>
     private static IEnumerable<Type> TypesIn(MemberInfo member) => member switch
     {
         MethodInfo method => [method.ReturnType, .. method.GetParameters().Select(static parameter => parameter.ParameterType)],

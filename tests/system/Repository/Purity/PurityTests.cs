@@ -4,10 +4,15 @@ using Quorate.Tests.Repository.Documents;
 
 namespace Quorate.Tests.Repository.Purity;
 
-/// <summary>The kernel's assemblies as they were compiled: what they may refer to, and which folder may refer to which.</summary>
+/// <summary>
+/// Inspects the compiled kernel assemblies to check that they use no I/O or nondeterministic APIs, and that they follow the layering rules.
+/// </summary>
 public sealed class PurityTests
 {
-    /// <summary>These assemblies cannot open files, read clocks, start threads or create random numbers.</summary>
+    /// <summary>
+    /// The only assemblies that the kernel may reference. The I/O, clock, threading and random APIs in them are banned separately by
+    /// <c>Forbidden</c>.
+    /// </summary>
     private static readonly string[] AllowedAssemblies =
     [
         "Quorate.Core",
@@ -24,7 +29,7 @@ public sealed class PurityTests
 
     public static TheoryData<string> Assemblies => ["Quorate.Core", "Quorate.Kernel"];
 
-    /// <summary>This test assembly violates all rules, so it shows that the checks work.</summary>
+    /// <summary>The test assembly itself. It uses forbidden APIs, so it serves to show that the checks detect violations.</summary>
     private static CompiledAssembly BadExample => new(typeof(PurityTests).Assembly.Location);
 
     [Theory, MemberData(nameof(Assemblies))]
@@ -46,7 +51,7 @@ public sealed class PurityTests
         Assert.DoesNotContain(Assembly.Load(name).GetTypes(), static type =>
             type.Name.StartsWith("Bug", StringComparison.Ordinal) || type.Name.StartsWith("Planted", StringComparison.Ordinal));
 
-    /// <summary>Planted bugs belong in tests/planted-bugs/patches, not in <c>#if</c> blocks of the shipped sources.</summary>
+    /// <summary>Planted bugs belong in tests/planted-bugs/patches, not in <c>#if</c> blocks in production code.</summary>
     [Fact]
     public void Shipped_sources_have_no_conditional_code()
     {
@@ -138,7 +143,7 @@ public sealed class PurityTests
     [Fact]
     public void The_kernel_has_references_to_check()
     {
-        // A walk that finds nothing would find no violation either.
+        // If the metadata scan found no references at all, the other purity tests would pass vacuously.
         using var core = Compiled("Quorate.Core");
         using var server = Compiled("Quorate.Kernel");
         Assert.Contains(core.TypeReferences(), static pair => pair is { From.Name: nameof(Stat), To.Name: nameof(Zxid) });

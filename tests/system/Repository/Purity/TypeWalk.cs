@@ -6,16 +6,18 @@ using Quorate.Simulation.Programs;
 
 namespace Quorate.Tests.Repository.Purity;
 
-/// <summary>The types that a type refers to: in its bases, fields, signatures, locals and instructions.</summary>
+/// <summary>
+/// Collects the types that a given type refers to in its base types, fields, method signatures, locals and IL instructions.
+/// </summary>
 internal sealed class TypeWalk(PEReader file, MetadataReader metadata) : ISignatureTypeProvider<bool, bool>
 {
     private readonly HashSet<EntityHandle> _found = [];
     private readonly HashSet<MemberReferenceHandle> _members = [];
 
-    /// <summary>Types of this assembly and of others.</summary>
+    /// <summary>The referenced types found so far, whether they are defined in the scanned assembly or elsewhere.</summary>
     public IReadOnlySet<EntityHandle> Found => _found;
 
-    /// <summary>Members of other assemblies, and of generic types.</summary>
+    /// <summary>The member references found so far. IL uses these for members of other assemblies and of generic type instances.</summary>
     public IReadOnlySet<MemberReferenceHandle> Members => _members;
 
     public void AddType(TypeDefinitionHandle handle)

@@ -3,8 +3,9 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>
-/// S-54 for the simple barrier: gates are closed and opened, clients wait at them, another client writes to their znodes, and connections
-/// break. No client may pass a gate before its owner starts to open it.
+/// A simulation of incident S-54 for the simple barrier. One client raises and lifts barriers ("gates"), and two wait at them, while
+/// connections break and a fourth client triggers unrelated watch events by writing to the barrier znodes. No client may pass a barrier
+/// before the first client has started to lift it.
 /// </summary>
 internal sealed class BarrierWorld
 {
@@ -14,9 +15,9 @@ internal sealed class BarrierWorld
 
     private static string PathOf(int gate) => $"/gates/gate-{gate}";
 
-    /// <summary>Runs the world.</summary>
-    /// <param name="world">The world.</param>
-    /// <param name="wait">Waits at the gate with a path.</param>
+    /// <summary>Runs the barrier clients under faults, and checks that they pass lifted barriers but never raised ones.</summary>
+    /// <param name="world">The simulation to run in.</param>
+    /// <param name="wait">The code under test, which waits for the barrier at the given path to be lifted.</param>
     public static async Task World(ChaosWorld world, Func<QuorateSession, string, Task> wait)
     {
         var (gates, ensemble) = (new BarrierWorld(), world.Ensemble(members: 3));
@@ -47,7 +48,8 @@ internal sealed class BarrierWorld
     }
 
     /// <summary>
-    /// Opens and closes gates. Each has a new path, so that delayed requests from before a crash affect only their own gate.
+    /// Repeatedly raises and lifts barriers. Each barrier gets a new path, so that a delayed request from before a crash cannot affect a
+    /// later barrier.
     /// </summary>
     private async Task Keep(QuorateSession client, TimeProvider time)
     {
@@ -75,7 +77,8 @@ internal sealed class BarrierWorld
                 continue;
             }
             last = gate;
-            await client.SyncAsync();   // a member that is behind may not have the gate yet
+            // Sync first: a lagging server may not have the barrier znode yet, so the barrier would appear to be lifted.
+            await client.SyncAsync();
             await wait(client, PathOf(gate));
             _passed++;
             if (!_lifted.Contains(gate))
@@ -94,7 +97,7 @@ internal sealed class BarrierWorld
             }
             catch (NoNodeException)
             {
-                // The gate is open.
+                // The barrier is not raised, so it has no znode to write to.
             }
         }
     }

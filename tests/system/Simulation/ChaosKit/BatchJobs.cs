@@ -2,12 +2,14 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Batch jobs with their own election: the client with the lowest ephemeral sequential znode is the master.</summary>
+/// <summary>
+/// Example batch jobs with a hand-written leader election: the client with the lowest ephemeral sequential znode is the leader.
+/// </summary>
 internal static class BatchJobs
 {
     private const string Root = "/batch";
 
-    /// <summary>Assumes that a master stays the master. That is the mistake.</summary>
+    /// <summary>A deliberately buggy job: once elected, it acts as leader forever, even after its session has expired.</summary>
     public static async Task Naive(ChaosComputer computer, ChaosEnsemble ensemble, ChaosResource ledger)
     {
         await using var client = await computer.ConnectAsync(ensemble);
@@ -44,7 +46,7 @@ internal static class BatchJobs
             }
             catch (NodeExistsException)
             {
-                // Another job has created it.
+                // Another job created the root znode first.
             }
         var own = await client.CreateAsync(Root + "/n-", kind: ZnodeKind.EphemeralSequential);
         while (true)
@@ -56,7 +58,9 @@ internal static class BatchJobs
         }
     }
 
-    /// <summary>Runs the same job on three computers.</summary>
+    /// <summary>
+    /// Runs the given job on three machines under faults, and checks that only one acts at a time and that work continues.
+    /// </summary>
     public static async Task World(
         ChaosWorld world, Func<ChaosComputer, ChaosEnsemble, ChaosResource, Task> job, Faults faults, TimeSpan storm)
     {

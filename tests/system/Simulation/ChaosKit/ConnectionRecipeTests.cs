@@ -3,7 +3,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>The recipes of a connection continue across sessions, in virtual time.</summary>
+/// <summary>
+/// Tests in simulated time that recipes created from a <c>QuorateConnection</c>, such as locks and elections, survive outages and session
+/// expiry.
+/// </summary>
 public class ConnectionRecipeTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>A leader that writes while the network drops messages.</summary>
+/// <summary>Tests an application that wins a leader election and keeps writing to the cluster during network partitions.</summary>
 [Slow]
 public class CutOffLeaderTests
 {

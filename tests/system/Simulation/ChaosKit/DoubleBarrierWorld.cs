@@ -3,12 +3,14 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>
-/// S-54 for the double barrier: three parties meet in several rounds, another client writes to their znodes, and connections break. All
-/// parties must be inside when one has entered, and none may leave before the others do.
+/// A simulation of incident S-54 for the double barrier. Three clients ("parties") repeatedly enter and leave the barrier, while
+/// connections break and another client triggers unrelated watch events by writing to their znodes. Enter must not return until all parties
+/// have arrived, and Leave must not return while another party is still inside.
 /// </summary>
 /// <remarks>
-/// The test records entries and exits outside the simulated world, in event order. A party that crashes records no exit. It counts as
-/// inside until it enters again after its restart, or until its session may have expired, whichever avoids a false alarm.
+/// The test records entries and exits outside the simulated world, in event order. A crashed party records no exit, so both checks are
+/// lenient about it. The check after Enter treats it as present until it enters again after its restart. The check after Leave treats it as
+/// gone once its session may have expired.
 /// </remarks>
 internal sealed class DoubleBarrierWorld
 {
@@ -20,7 +22,7 @@ internal sealed class DoubleBarrierWorld
     private int _step, _entered;
     private string? _problem;
 
-    /// <summary>The participation of a party in a round.</summary>
+    /// <summary>Records when one client arrived at, entered and left the barrier in one round.</summary>
     private sealed class Attendance(string name, QuorateSession client)
     {
         public string Name => name;
@@ -35,9 +37,11 @@ internal sealed class DoubleBarrierWorld
         public bool IsCertainToLive => client.Now < client.FenceAt;
     }
 
-    /// <summary>Runs the world.</summary>
-    /// <param name="world">The world.</param>
-    /// <param name="meet">Returns the functions to enter and leave under a name.</param>
+    /// <summary>
+    /// Runs the clients under faults, and checks that they enter and leave the barrier together and keep making progress.
+    /// </summary>
+    /// <param name="world">The simulation to run in.</param>
+    /// <param name="meet">The barrier under test: returns the Enter and Leave functions for a session and a party name.</param>
     public static async Task World(ChaosWorld world, Func<QuorateSession, string, (Func<Task> Enter, Func<Task> Leave)> meet)
     {
         var (meeting, ensemble) = (new DoubleBarrierWorld(), world.Ensemble(members: 3));
@@ -61,14 +65,16 @@ internal sealed class DoubleBarrierWorld
             Requirement.That("GoesOn", () => meeting._entered > before + 2 ? null : "No round took place in the calm."));
     }
 
-    /// <summary>The barrier of the client library.</summary>
+    /// <summary>Returns the Enter and Leave functions of the client library's real double barrier.</summary>
     public static (Func<Task> Enter, Func<Task> Leave) Shipped(QuorateSession client, string name)
     {
         var barrier = client.DoubleBarrier(Path, Names.Length, name);
         return (() => barrier.EnterAsync().AsTask(), () => barrier.LeaveAsync().AsTask());
     }
 
-    /// <summary>A wrong barrier, which continues after any wake-up: after an unrelated change or a reconnect.</summary>
+    /// <summary>
+    /// A deliberately buggy barrier that stops waiting after any watch event or reconnect, without rechecking its condition.
+    /// </summary>
     public static (Func<Task> Enter, Func<Task> Leave) WithoutChecking(QuorateSession client, string name)
     {
         var (own, ready) = (ZnodePath.Child(Path, name), ZnodePath.Child(Path, "ready"));
@@ -123,7 +129,8 @@ internal sealed class DoubleBarrierWorld
             }
             catch (NodeExistsException)
             {
-                await Task.Delay(TimeSpan.FromSeconds(1), computer.Time);   // the znode of its previous run still exists
+                // The znode that this party created before it restarted still exists. Retry until it is gone.
+                await Task.Delay(TimeSpan.FromSeconds(1), computer.Time);
             }
             finally
             {

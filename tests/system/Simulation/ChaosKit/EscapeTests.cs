@@ -2,7 +2,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Code that leaves the simulation is detected, and the error names the method.</summary>
+/// <summary>
+/// Tests that the chaos kit detects application code that escapes the simulation by using real timers or threads, and names the offending
+/// method.
+/// </summary>
 public class EscapeTests
 {
     public static TheoryData<string> Ways =>

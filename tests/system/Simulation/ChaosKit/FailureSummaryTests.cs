@@ -3,7 +3,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>The failure report for an application that forgets to check its lease.</summary>
+/// <summary>Tests the chaos kit's failure report, using an application that forgets to check its lease before it acts.</summary>
 public class FailureSummaryTests
 {
     private const string Scenario = """

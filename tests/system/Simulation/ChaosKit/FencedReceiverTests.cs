@@ -4,7 +4,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Leaders that number invoices in the simulated web service and database. Only the fence keeps the numbers unique.</summary>
+/// <summary>
+/// Tests fencing tokens with the simulated web service and database. Elected leaders assign invoice numbers, which stay unique only if the
+/// receiver rejects delayed requests from a previous leader.
+/// </summary>
 [Slow]
 public class FencedReceiverTests
 {

@@ -3,8 +3,8 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>
-/// Incidents of other services that concern client-side recipes. Each is a chaos kit world that passes with Quorate's recipe, and fails
-/// with the bug that caused the incident. Test names begin with the incident number.
+/// Reproduces known incidents in other systems that involve client-side recipes. Each incident is a simulation that must pass with
+/// Quorate's recipe, and fail with a recipe that has the original bug. Test names begin with the incident number.
 /// </summary>
 [Slow]
 public class IncidentTests
@@ -40,7 +40,10 @@ public class IncidentTests
     public void S_55_a_cache_that_does_not_reload_after_session_expiry_is_detected() =>
         Caught("Kept", static world => TreeCacheWorld.World(world, TreeCacheWorld.WithoutRereading));
 
-    /// <summary>Asserts that one of the first seeds fails with the given requirement.</summary>
+    /// <summary>
+    /// Runs up to <c>SeedsOfMistakes</c> seeds, and asserts that one fails and that it violates the requirement named by
+    /// <paramref name="verdict"/>.
+    /// </summary>
     private static void Caught(string verdict, Func<ChaosWorld, Task> world)
     {
         for (ulong seed = 1; seed <= SeedsOfMistakes; seed++)

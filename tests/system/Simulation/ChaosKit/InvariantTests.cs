@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>The chaos kit's per-key fencing, continuously checked invariants, and shrunk scenarios.</summary>
+/// <summary>
+/// Tests the chaos kit's per-key fencing, its continuously checked invariants, and the replay of minimized failure scenarios.
+/// </summary>
 public class InvariantTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -23,7 +25,8 @@ public class InvariantTests
                 await database.Key("x").TransactAsync("read", () => reads++);
         });
         await world.CalmAsync(Second);
-        Assert.Equal(100, reads);   // in a storm, some of them would take seconds
+        // All reads finish within one second, because the simulated database adds long delays only while faults are injected.
+        Assert.Equal(100, reads);
         Assert.Equal([("shop/x", true), ("shop/y", true), ("shop/x", false)], database.Acts.Select(act => (act.Resource, act.Accepted)));
         Assert.NotNull(database.NeverTwoActors.Find());
         Assert.Null(database.Key("y").NeverTwoActors.Find());

@@ -3,7 +3,10 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Delayed requests to a resource arrive even if the sender has crashed. They are checked on sending and on arrival.</summary>
+/// <summary>
+/// Tests delayed requests to a simulated external resource. They arrive even if the sender has crashed, and their fencing tokens are
+/// checked both when they are sent and when they arrive.
+/// </summary>
 public class LateActTests
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(20);

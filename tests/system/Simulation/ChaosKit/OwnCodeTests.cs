@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Ordinary asynchronous code with the production client in a simulated world.</summary>
+/// <summary>
+/// Tests that the chaos kit can run ordinary async application code with the production client, and reports its failures.
+/// </summary>
 public class OwnCodeTests
 {
     [Fact]
@@ -34,7 +36,7 @@ public class OwnCodeTests
             });
             await world.CalmAsync(TimeSpan.FromSeconds(30));
         });
-        Assert.Equal(3, finished);   // the first seed runs twice
+        Assert.Equal(3, finished);   // two seeds, and the first runs twice to check determinism
     }
 
     [Fact]

@@ -6,7 +6,8 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>
-/// Calls to the real clock or to random sources cannot be observed at run time, so the chaos kit scans the compiled code for them.
+/// Tests the chaos kit's scan of compiled application code for calls to the real clock or to random sources. The scan is needed because
+/// such calls cannot be observed at run time.
 /// </summary>
 public class ReadCodeTests
 {
@@ -146,7 +147,9 @@ public class ReadCodeTests
 
     private sealed record Key(string Name);
 
-    /// <summary>Has a custom hash code with a helper method.</summary>
+    /// <summary>
+    /// A key type whose GetHashCode calls <c>HashCode.Combine</c> through a helper method, which the nondeterminism scan must allow.
+    /// </summary>
     private sealed class Place(int row, string seat) : IEquatable<Place>
     {
         public int Row => row;
@@ -178,7 +181,9 @@ public class ReadCodeTests
     }
 }
 
-/// <summary>Contains a call to the real clock that the simulation never executes.</summary>
+/// <summary>
+/// Contains a call to the real clock that never executes. The code scan would still report it, unless the test marks this type as trusted.
+/// </summary>
 file static class Trusted
 {
     public static Task Wait(ChaosComputer computer, bool real) =>

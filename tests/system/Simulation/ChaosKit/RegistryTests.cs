@@ -2,7 +2,7 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Objects that outlive sessions, in the simulated world: connections, registrations, and a cached subtree.</summary>
+/// <summary>Tests that service registration and discovery recover from simulated faults, including session expiry.</summary>
 public class RegistryTests
 {
     [Fact]

@@ -2,7 +2,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>The naive job and the careful one under all faults.</summary>
+/// <summary>
+/// Tests leader-elected batch jobs under all kinds of faults. The chaos kit must catch a job that keeps acting after its session has
+/// expired, and must pass a job that checks its session deadline first.
+/// </summary>
 [Slow]
 public class StaleMasterTests
 {
@@ -61,7 +64,7 @@ public class StaleMasterTests
             }
             catch (OperationCanceledException)
             {
-                return;   // its leadership has ended, or will end soon
+                return;   // this job's leadership has ended, or is about to end
             }
         }
     }
@@ -76,7 +79,7 @@ public class StaleMasterTests
             var first = Run(seed);
             Assert.Null(first.Violation);
             Assert.Equal(first.Digest, Run(seed).Digest);
-            // The scenario of the seed describes the same world without random faults.
+            // The scenario text lists the faults that the seed generated, so replaying it must produce an identical run.
             var written = ScenarioText.Parse(ScenarioText.Print(first.Scenario));
             Assert.Equal(first.Digest, new ChaosRun(World, written).Run().Digest);
         }

@@ -3,7 +3,10 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>Listeners for spans and metrics belong to the whole process, so another test can add one at any moment.</summary>
+/// <summary>
+/// Tests that telemetry listeners do not affect the simulation. Listeners are process-wide, so a test that runs in parallel can add one at
+/// any time.
+/// </summary>
 public class TelemetryListenerTests
 {
     [Fact]

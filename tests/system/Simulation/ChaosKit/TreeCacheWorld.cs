@@ -5,17 +5,17 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>
-/// S-55: a subtree changes during the storm, while the clients that cache it are disconnected and their sessions expire. After the last
-/// change, all caches must have the true content.
+/// A simulation of incident S-55. A subtree keeps changing while faults disconnect the clients that cache it and expire their sessions.
+/// Once the changes stop, every cache must match the data on the servers.
 /// </summary>
 internal static class TreeCacheWorld
 {
     private const string Path = "/configuration";
     private const int Parts = 4;
 
-    /// <summary>Runs the world.</summary>
-    /// <param name="world">The world.</param>
-    /// <param name="keep">Caches the subtree and reports its content after each change.</param>
+    /// <summary>Runs a writer and two caching clients under faults, and checks that the caches end up correct.</summary>
+    /// <param name="world">The simulation to run in.</param>
+    /// <param name="keep">The cache under test, which repeatedly passes its content to the given callback.</param>
     public static async Task World(ChaosWorld world, Func<QuorateConnection, Func<string, Task>, Task> keep)
     {
         var ensemble = world.Ensemble(members: 3);
@@ -63,7 +63,7 @@ internal static class TreeCacheWorld
         }));
     }
 
-    /// <summary>The cache of the client library.</summary>
+    /// <summary>Runs the client library's real tree cache, and repeatedly reports its content to <paramref name="look"/>.</summary>
     public static async Task Shipped(QuorateConnection connection, Func<string, Task> look)
     {
         await using var cache = await connection.OpenTreeCacheAsync(Path);
@@ -71,7 +71,10 @@ internal static class TreeCacheWorld
             await look(cache.IsCurrent ? Text(cache.Snapshot.Paths, path => cache.Snapshot[path]) : "not known");
     }
 
-    /// <summary>A wrong cache, which reads once and then relies on events. When a session expires, events are lost.</summary>
+    /// <summary>
+    /// A deliberately buggy cache that reloads on watch events but not after its session expires, so it misses changes made between two
+    /// sessions.
+    /// </summary>
     public static async Task WithoutRereading(QuorateConnection connection, Func<string, Task> look)
     {
         var has = "";
@@ -92,7 +95,7 @@ internal static class TreeCacheWorld
                 }
                 catch (SessionExpiredException)
                 {
-                    // The next session follows.
+                    // Continue with the next session.
                 }
         }
     }
@@ -109,7 +112,10 @@ internal static class TreeCacheWorld
             await client.DeleteAsync(part);
     }
 
-    /// <summary>Describes the actual content. During changes, it may mix several states.</summary>
+    /// <summary>
+    /// Reads the subtree from the server and formats it as text. The reads are not atomic, so concurrent writes can make the result
+    /// inconsistent.
+    /// </summary>
     private static async Task<string> Read(QuorateSession client)
     {
         var names = await client.ListOrNone(Path, default);
@@ -121,7 +127,7 @@ internal static class TreeCacheWorld
             }
             catch (NoNodeException)
             {
-                // The znode was deleted after the list was read.
+                // The znode was deleted after its parent's children were listed.
             }
         return Text(found.Keys, path => found[path]);
     }

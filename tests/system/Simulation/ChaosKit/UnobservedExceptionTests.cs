@@ -2,7 +2,9 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
 
-/// <summary>An exception in a task that the program does not await fails the run, but not if the program may still await it.</summary>
+/// <summary>
+/// Tests that an exception in a task that the program never awaits fails the simulation, while a task that it may still await does not.
+/// </summary>
 [Slow]
 public class UnobservedExceptionTests
 {
@@ -32,7 +34,10 @@ public class UnobservedExceptionTests
         }));
     }
 
-    /// <summary>A task that the program awaits at its end, or would have awaited without a crash.</summary>
+    /// <summary>
+    /// The program awaits the failed task only after 25 s, and its first run crashes before that. Neither run may be reported for an
+    /// unobserved exception.
+    /// </summary>
     [Fact]
     public void A_task_that_is_awaited_later_is_permitted()
     {
@@ -70,7 +75,10 @@ public class UnobservedExceptionTests
         await world.CalmAsync(TimeSpan.FromSeconds(10));
     });
 
-    /// <summary>Starts a task that fails. Returns it if the program should keep it.</summary>
+    /// <summary>
+    /// Starts a task that will throw. Returns the task in the "in a variable" case, where the program keeps a reference to it, and null
+    /// otherwise.
+    /// </summary>
     private static Task? Start(string way, ChaosComputer computer)
     {
         var task = way switch

@@ -5,7 +5,10 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The last phase of a run exercises every member that can start, and a liveness failure reports the blocked wait.</summary>
+/// <summary>
+/// Tests that a simulation ends by checking that every member that can start serves clients again, and that a liveness failure reports what
+/// the stuck client was waiting for.
+/// </summary>
 public sealed class AvailabilityTests
 {
     private const string Small = """
@@ -23,7 +26,10 @@ public sealed class AvailabilityTests
 
         """;
 
-    /// <summary>The first client leaves a znode in the queue, and keeps its session alive.</summary>
+    /// <summary>
+    /// A scenario in which client 1 creates a lock znode and never deletes it. Its session stays alive, so client 2 waits for the lock
+    /// forever.
+    /// </summary>
     private const string OrphanedLock = """
         members 1
         client 1 workload=script

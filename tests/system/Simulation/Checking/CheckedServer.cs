@@ -8,7 +8,8 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation.Checking;
 
 /// <summary>
-/// Runs three recorded clients against a real standalone server in virtual time, with all history checkers. A test can falsify one event.
+/// A test harness that sends random requests from three clients to a real standalone server in virtual time, and runs the history checkers
+/// on the results. A test can corrupt one recorded event to verify that a checker reports it.
 /// </summary>
 internal sealed class CheckedServer : ITrace
 {
@@ -116,7 +117,7 @@ internal sealed class CheckedServer : ITrace
                 (client.Session, client.Password) = (default, new byte[16]);
                 break;
             case < 26 when client.Connection is null:
-                break;   // the other clients continue
+                break;   // stay disconnected for now, while the other clients keep working
             default:
                 if (client.Connection is null)
                     Connect(client);

@@ -7,8 +7,8 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation.Checking;
 
 /// <summary>
-/// Creates artificial histories. The log is always correct, with replies from the model, and the test decides what clients receive. Each
-/// event takes a millisecond.
+/// Builds client histories by hand for testing the checkers. By default, a reference model computes the correct result of each log entry,
+/// and the test decides what clients receive. Each event advances the clock by one millisecond.
 /// </summary>
 internal sealed class HistoryBuilder
 {
@@ -23,7 +23,8 @@ internal sealed class HistoryBuilder
         HistoryCheckers = new(new(() => Now, readsAreLinearizable, DriftPartsPerMillion: 0)
         {
             LedTime = () => Now - TrueTime.Start - Unled,
-            // Less than the three seconds of the fastest world, and more than the two that a throttled connection and its commit take.
+            // Allow sessions to expire up to 2.5 s late. That is stricter than any simulated run, which allows at least 3 s, but covers the
+            // 2 s by which the throttling tests delay an expiry.
             ExpiryLimit = static span => span + TimeSpan.FromSeconds(2.5),
             ThrottledSince = _ => ThrottledSince,
             TouchTime = TimeSpan.FromSeconds(1),
@@ -39,7 +40,7 @@ internal sealed class HistoryBuilder
     /// <summary>The total time without a working leader.</summary>
     public TimeSpan Unled { get; set; }
 
-    /// <summary>The identities in the next entries.</summary>
+    /// <summary>The auth identities to record in subsequently appended log entries.</summary>
     public IReadOnlyList<ProvenIdentity> Identities { get; set; } = [new("ip", "127.0.0.1")];
 
     public History History => HistoryCheckers.History;
@@ -49,10 +50,10 @@ internal sealed class HistoryBuilder
     /// <summary>The zxid of the last entry.</summary>
     public Zxid Head => _model.Zxid;
 
-    /// <summary>Returns the finding of a checker, or null.</summary>
+    /// <summary>Returns the violation reported by the checker of type <typeparamref name="T"/>, or null if there is none.</summary>
     public string? Finding<T>() where T : Checker => HistoryCheckers.All.OfType<T>().Single().Finding;
 
-    /// <summary>The first finding of any checker.</summary>
+    /// <summary>The violation from the first checker that has reported one, or null.</summary>
     public string? AnyFinding => HistoryCheckers.All.FirstOrDefault(checker => checker.Finding is not null) is { } checker
         ? $"{checker.Name}: {checker.Finding}"
         : null;
@@ -82,7 +83,9 @@ internal sealed class HistoryBuilder
 
     public CommittedEntry Expire(HistoryClient player) => Append(CommandKind.ExpireSession, player.Session);
 
-    /// <summary>Appends an entry, with the correct result or a given one.</summary>
+    /// <summary>
+    /// Appends a committed log entry. Its result comes from the reference model, unless <paramref name="answered"/> overrides it.
+    /// </summary>
     public CommittedEntry Append(CommandKind kind, SessionId session = default, uint attachment = 0, ulong sequence = 0,
         Request? request = null,
         ErrorCode? answered = null, int timeout = TimeoutMilliseconds)
@@ -113,14 +116,14 @@ internal sealed class HistoryBuilder
         return entry;
     }
 
-    /// <summary>Returns the correct result of a read at a zxid.</summary>
+    /// <summary>Returns the correct reply to the given read request as of the zxid <paramref name="at"/>.</summary>
     public Answer ExpectedAnswer(Request request, Zxid at, SessionId session) =>
         request is Request.Read or Request.Sync
             ? _model.Read(request, at, session, AccessRules.NoIdentities, ServiceRules.Default)!
             : new(ErrorCode.Ok, at);
 }
 
-/// <summary>A client whose steps the test determines.</summary>
+/// <summary>A scripted client. The test calls its methods to add requests, replies and watch events to the history.</summary>
 internal sealed class HistoryClient(HistoryBuilder stage, int number, SessionId session)
 {
     private ulong _written;
@@ -131,7 +134,7 @@ internal sealed class HistoryClient(HistoryBuilder stage, int number, SessionId 
     public ServerId Server { get; private set; } = new(1);
     public uint Attachment { get; set; } = 1;
 
-    /// <summary>Opens the next connection, which gets no ConnectResponse.</summary>
+    /// <summary>Opens a new connection to the given server, without recording a ConnectResponse for it.</summary>
     public void Dial(byte server) => (Connection, Server, _written) = (Connection + 1, new(server), 0);
 
     public HistoryClient Connect(TrueTime asked, byte server = 1, int timeout = HistoryBuilder.TimeoutMilliseconds)
@@ -141,7 +144,9 @@ internal sealed class HistoryClient(HistoryBuilder stage, int number, SessionId 
         return this;
     }
 
-    /// <summary>Breaks the connection and opens the next one.</summary>
+    /// <summary>
+    /// Drops the connection, marks the <paramref name="lost"/> operations as unanswered, and reconnects the session to the given server.
+    /// </summary>
     public HistoryClient Reconnect(byte server = 2, params Operation[] lost)
     {
         foreach (var operation in lost)
@@ -162,14 +167,14 @@ internal sealed class HistoryClient(HistoryBuilder stage, int number, SessionId 
         return operation;
     }
 
-    /// <summary>Appends a write to the log, by default as the next one of this connection.</summary>
+    /// <summary>Commits the given write to the log, by default with the current connection's next sequence number.</summary>
     public CommittedEntry Apply(Operation operation, uint? attachment = null, ulong? sequence = null) => stage.Append(
         operation.Request.Op == OpCode.CloseSession ? CommandKind.CloseSession : CommandKind.Write, session, attachment ?? Attachment,
         sequence ?? ++_written, operation.Request);
 
     public void Return(Operation operation, Answer answer) => stage.History.Return(stage.Pass(), operation, answer);
 
-    /// <summary>Performs a complete write. The test can change its reply.</summary>
+    /// <summary>Sends a write, commits it and records its reply. <paramref name="bend"/> lets the test falsify the reply.</summary>
     public Answer Write(Request request, Func<Answer, Answer>? bend = null)
     {
         var operation = Ask(request);
@@ -179,7 +184,10 @@ internal sealed class HistoryClient(HistoryBuilder stage, int number, SessionId 
         return answer;
     }
 
-    /// <summary>Performs a complete read on a server that has applied all entries up to a zxid. The test can change its reply.</summary>
+    /// <summary>
+    /// Sends a read and records the reply as of the zxid <paramref name="at"/>, by default the latest. <paramref name="bend"/> lets the
+    /// test falsify the reply.
+    /// </summary>
     public Answer Read(Request request, Zxid? at = null, Func<Answer, Answer>? bend = null)
     {
         var operation = Ask(request);

@@ -3,15 +3,15 @@ using Quorate.Simulation.Histories;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The ways to falsify an event of a history.</summary>
+/// <summary>The ways in which a test can corrupt one event in a recorded history, to verify that the checkers report it.</summary>
 internal enum Corruption
 {
     None,
-    /// <summary>A reply contains an error instead of success, or the reverse.</summary>
+    /// <summary>A successful reply is replaced with a NoNode error.</summary>
     Error,
     /// <summary>A Stat has a version that is too high.</summary>
     Version,
-    /// <summary>A read returns other data.</summary>
+    /// <summary>A read returns the wrong data.</summary>
     Data,
     /// <summary>A list of children lacks a name.</summary>
     Name,
@@ -25,14 +25,14 @@ internal enum Corruption
     EventTwice,
     /// <summary>A watch event arrives after a reply that it should precede.</summary>
     EventLate,
-    /// <summary>A watch event has another type.</summary>
+    /// <summary>A watch event has the wrong type.</summary>
     OtherEvent,
-    /// <summary>A rejected write appears as acknowledged, at the zxid of another one.</summary>
+    /// <summary>A rejected setData is reported as successful, so an acknowledged write appears to have been lost.</summary>
     WriteForgotten,
 }
 
 /// <summary>
-/// Passes all events from clients to checkers, but falsifies one of them, at the first opportunity after a number of events.
+/// Forwards client events to the checkers, but corrupts one: the first suitable event once <c>after</c> events have been forwarded.
 /// </summary>
 internal sealed class HistoryCorruptor(Corruption corruption, int after, IReadOnlyList<HistoryChecker> checkers) : HistoryChecker
 {
@@ -51,7 +51,7 @@ internal sealed class HistoryCorruptor(Corruption corruption, int after, IReadOn
     public override void Observed(ObservedSession seen)
     {
         if (_delayed?.Client == seen.Client)
-            _delayed = null;   // that connection broke, so no event was due
+            _delayed = null;   // The client's connection has ended, so the withheld watch event can no longer be delivered.
         Notify(checker => checker.Observed(seen));
     }
 

@@ -2,7 +2,10 @@ using CsCheck;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The real kernel with random requests of all kinds. No checker may report anything, unless one event is falsified.</summary>
+/// <summary>
+/// Tests the history checkers against the real kernel with random requests of all kinds. They must accept the real history, and report a
+/// history in which one event was corrupted.
+/// </summary>
 [Slow]
 public class RealServerTests
 {
@@ -28,7 +31,7 @@ public class RealServerTests
         var play = new CheckedServer(7);
         play.Run(steps: 2500);
         Assert.Null(play.Finding);
-        Assert.Equal((1, 0), play.Islands);   // the search was complete
+        Assert.Equal((1, 0), play.Islands);   // the linearizability search checked one subtree, and gave up on none
         Assert.Equal(24, play.Answered.Count());
         Assert.Equal(4 + 4, play.ReceivedEvents.Count());
         Assert.Equal(4, play.SessionChanges.Count());

@@ -4,7 +4,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>How the simulator runs the kernel's self-checks.</summary>
+/// <summary>Tests how the simulator runs the kernel's internal invariant checks and reports their failures.</summary>
 public sealed class StateCheckTests
 {
     private static readonly TrueTime BrokenAt = TrueTime.Start + TimeSpan.FromSeconds(3);
@@ -66,7 +66,10 @@ public sealed class StateCheckTests
         Assert.Equal(nameof(Baseline), world.Checkers.Violation?.Checker);
     }
 
-    /// <summary>Returns a world with an inconsistency that no client can notice: a Raft peer disagrees with the membership.</summary>
+    /// <summary>
+    /// Returns a simulation with a broken internal invariant that no client can notice: the leader's record of one peer has a different
+    /// client address than the cluster membership.
+    /// </summary>
     private static World WithBrokenInvariant()
     {
         var world = RunUntilBrokenAt(new(Small));

@@ -5,7 +5,10 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The checkers of the world itself, with artificial worlds: a correct one, and others with one error each.</summary>
+/// <summary>
+/// Tests the checkers that inspect the simulated cluster rather than client histories: <c>BoundedMemory</c>, and <c>Rest</c>, which
+/// requires the cluster to become quiescent after the faults end.
+/// </summary>
 public class WorldCheckerTests
 {
     private static readonly TimeSpan Warm = TimeSpan.FromSeconds(3), TestTimeout = TimeSpan.FromSeconds(10);
@@ -28,7 +31,8 @@ public class WorldCheckerTests
     private static TrueTime After(TimeSpan span) => TrueTime.Start + span;
 
     /// <summary>
-    /// The limit of <c>BoundedMemory</c> allows for the data that peers may have sent to a paused member, and for snapshots in transit.
+    /// <c>BoundedMemory</c> lets a paused member queue one full network buffer per member, plus the snapshot bytes in flight. One more byte
+    /// is a violation.
     /// </summary>
     [Theory]
     [InlineData(0, null)]
@@ -170,7 +174,10 @@ public class WorldCheckerTests
         Assert.Null(checker.Finding);
     }
 
-    /// <summary>Injects a problem at the start of the calm, and returns the finding of the <c>Rest</c> checker.</summary>
+    /// <summary>
+    /// Calls <paramref name="spoil"/> to break something just as the cluster should start to become quiescent, and returns the violation
+    /// that the <c>Rest</c> checker reports, or null.
+    /// </summary>
     private static string? RestFinding(Scenario scenario, Action<World> spoil)
     {
         var world = new World(scenario, checkers: []);
@@ -190,6 +197,8 @@ public class WorldCheckerTests
         return checker.Finding;
     }
 
-    /// <summary>Runs an action in a world without other faults.</summary>
+    /// <summary>
+    /// Runs the simulation with the given script in place of its usual phases and faults, and asserts that it reports no violation.
+    /// </summary>
     private static void Course(World world, Action course) => Assert.Null(world.RunCourse(course).Violation);
 }

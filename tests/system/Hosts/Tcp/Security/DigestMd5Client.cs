@@ -13,7 +13,7 @@ internal static class DigestMd5Client
     /// <param name="password">The password.</param>
     /// <param name="encoding">The encoding of the user and the password in the hash.</param>
     /// <param name="authzid">The user that the client asks to act as; null for none.</param>
-    /// <param name="change">Changes the response, for tests with errors.</param>
+    /// <param name="change">Edits the response text, so that a test can send a malformed response.</param>
     public static byte[] Respond(
         byte[] challenge, string user, string password, Encoding? encoding = null, string? authzid = null,
         Func<string, string>? change = null)
@@ -35,7 +35,7 @@ internal static class DigestMd5Client
 
     private static string Hex(byte[] bytes) => Convert.ToHexStringLower(Hash(bytes));
 
-#pragma warning disable CA5351 // required by the protocol
+#pragma warning disable CA5351 // DIGEST-MD5 requires MD5
     private static byte[] Hash(byte[] bytes) => MD5.HashData(bytes);
 #pragma warning restore CA5351
 }

@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The server's side of DIGEST-MD5, with the examples of RFC 2831 and with wrong responses.</summary>
+/// <summary>Tests the server side of SASL DIGEST-MD5 against the examples in RFC 2831 and against invalid client responses.</summary>
 public class DigestMd5Tests
 {
     private const string Realm = "elwood.innosoft.com";
@@ -43,7 +43,10 @@ public class DigestMd5Tests
         Assert.Equal(user, Answer(user, Passwords[user], authzid: "chris").Identity);
     }
 
-    /// <summary>RFC 2831 wants Latin-1 in the hash where it suffices. Java does that, and Python does not.</summary>
+    /// <summary>
+    /// RFC 2831 requires the user name and password to be hashed as Latin-1 if that encoding can represent them. Java clients follow this
+    /// rule but Python clients do not, so the server accepts a UTF-8 hash too.
+    /// </summary>
     [Fact]
     public void A_Latin_1_hash_is_accepted_only_if_the_password_fits_Latin_1()
     {

@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Which connection is evicted when a port is at its connection limit.</summary>
+/// <summary>Tests which connection is evicted when a port reaches its connection limit.</summary>
 public sealed class FairSlotsTests
 {
     private sealed record Holder(int Number, IPAddress Address);

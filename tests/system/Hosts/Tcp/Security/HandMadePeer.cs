@@ -8,10 +8,10 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>One end of a connection between members, on which a test takes each step of the handshake itself.</summary>
+/// <summary>A scripted end of a peer connection, which lets a test perform each step of the handshake by hand.</summary>
 internal sealed class HandMadePeer(Socket socket) : IDisposable
 {
-    /// <summary>The connection; inside TLS once that has started.</summary>
+    /// <summary>The connection's stream: a plain network stream at first, and an <c>SslStream</c> once TLS has started.</summary>
     public Stream Stream { get; private set; } = new NetworkStream(socket, ownsSocket: true);
 
     /// <summary>The certificate of the other end, once TLS has started.</summary>
@@ -28,7 +28,7 @@ internal sealed class HandMadePeer(Socket socket) : IDisposable
 
     public static async Task<HandMadePeer> Accept(TcpListener listener) => new(await listener.AcceptSocketAsync(Cancel));
 
-    /// <summary>Computes a proof as the protocol defines it, without the code of the product.</summary>
+    /// <summary>Computes the HMAC that proves knowledge of the peer secret, independently of the server's implementation.</summary>
     public static byte[] Prove(string secret, string role, byte[] hellos, params X509Certificate[] certificates)
     {
         var hashes = certificates.SelectMany(static it => SHA256.HashData(it.GetRawCertData()));
@@ -70,7 +70,7 @@ internal sealed class HandMadePeer(Socket socket) : IDisposable
             },
             Cancel);
 
-    /// <summary>Passes the next record on to another connection, and returns it.</summary>
+    /// <summary>Reads the next handshake record, forwards it to the given connection, and returns it.</summary>
     public async Task<byte[]> PassRecord(HandMadePeer to)
     {
         var record = await ReceiveRecord();

@@ -4,7 +4,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>ZooKeeper settings that are passed as JVM options are never silently ignored.</summary>
+/// <summary>Tests that ZooKeeper settings passed as JVM options are never silently ignored.</summary>
 public sealed class JvmOptionTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -90,7 +90,8 @@ public sealed class JvmOptionTests : IDisposable
     public void An_unreadable_JVM_argument_file_is_fatal_only_if_a_ZooKeeper_variable_includes_it()
     {
         using (var file = File.Create(_folder["more"]))
-            file.SetLength(65 << 20);   // too large to read; file permissions would not stop root
+            // Make the file unreadable by exceeding the size limit, because file permissions would not stop root.
+            file.SetLength(65 << 20);
         Assert.NotNull(Read("", new() { ["JDK_JAVA_OPTIONS"] = "@more" }));
         Assert.Throws<StartRefusedException>(() => Read("", new() { ["JVMFLAGS"] = "@more" }));
     }

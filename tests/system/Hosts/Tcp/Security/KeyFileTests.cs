@@ -5,7 +5,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Key stores and trust stores in the formats that ZooKeeper deployments use.</summary>
+/// <summary>Tests loading key stores and trust stores in the formats that ZooKeeper deployments use.</summary>
 public sealed class KeyFileTests : IDisposable
 {
     private const string Key = "ssl.keyStore", Password = "open sesame";
@@ -61,7 +61,8 @@ public sealed class KeyFileTests : IDisposable
             [_authority.Issue("CN=server"), X509CertificateLoader.LoadCertificate(_authority.Authority.RawData)];
         await File.WriteAllBytesAsync(store, chain.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), cancel);
         Assert.Equal(["CN=server"], Trusted());
-        // The conversion that is advised for a file that .NET cannot read must not make more certificates trusted.
+        // If .NET cannot read a store, the error recommends converting it with keytool. That conversion must not add any trusted
+        // certificates.
         await Import("clients", clients);
         await Convert("-J-Dkeystore.pkcs12.macAlgorithm=HmacPBESHA512/256");
         Assert.Contains("Convert the file: keytool -importkeystore", Assert.Throws<StartRefusedException>(Trusted).Message);
@@ -135,7 +136,7 @@ public sealed class KeyFileTests : IDisposable
     [Fact]
     public void A_JKS_file_that_names_a_huge_length_is_reported_as_corrupt()
     {
-        // Version 2, one certificate "a" of the type X.509, and its length.
+        // The start of a version 2 JKS file with one X.509 certificate, alias "a". The huge certificate length is appended below.
         var head = Convert.FromHexString("feedfeed" + "00000002" + "00000001" + "00000002000161" + "0000000000000000" + "0005582e353039");
         File.WriteAllBytes(_folder["store"], [.. head, 0x7f, 0xff, 0xff, 0xf0, .. new byte[40]]);
         Assert.Contains("the file is corrupt", Refusal(_folder["store"], null), StringComparison.Ordinal);
@@ -218,7 +219,7 @@ public sealed class KeyFileTests : IDisposable
     {
         var own = _authority.Issue("CN=server");
         var bytes = own.RawData;
-        bytes[bytes.AsSpan().IndexOf([(byte)0x17, (byte)13]) + 4] = (byte)'9';   // the month of the first UTCTime
+        bytes[bytes.AsSpan().IndexOf([(byte)0x17, (byte)13]) + 4] = (byte)'9';   // corrupts the month of the certificate's notBefore date
         var key = own.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem();
         var file = _folder.Write("store", PemEncoding.WriteString("CERTIFICATE", bytes) + key);
         Assert.Contains("CN=server has a malformed date", Refusal(file, null), StringComparison.Ordinal);
@@ -228,10 +229,10 @@ public sealed class KeyFileTests : IDisposable
 
     [Theory]
     [InlineData("300CA00A06082B06010505070302", false)]   // openssl x509 -addreject clientAuth
-    [InlineData("300C300A06082B06010505070304", false)]   // -addtrust emailProtection
-    [InlineData("3008A0060604551D2500", false)]   // -addreject anyExtendedKeyUsage
-    [InlineData("300C300A06082B06010505070302", true)]   // -addtrust clientAuth
-    [InlineData("30040C026361", true)]   // -setalias ca
+    [InlineData("300C300A06082B06010505070304", false)]   // openssl x509 -addtrust emailProtection
+    [InlineData("3008A0060604551D2500", false)]   // openssl x509 -addreject anyExtendedKeyUsage
+    [InlineData("300C300A06082B06010505070302", true)]   // openssl x509 -addtrust clientAuth
+    [InlineData("30040C026361", true)]   // openssl x509 -setalias ca
     public void An_authority_that_OpenSSL_has_marked_as_rejected_is_not_trusted(string marks, bool isTrusted)
     {
         var file = _folder.Write(

@@ -9,7 +9,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Links between members that share a secret, as SECURITY.md describes them. Member 2 connects to member 1.</summary>
+/// <summary>
+/// Tests peer connections that are authenticated with <c>quorate.peerSecret</c>, as described in SECURITY.md. Member 2 connects to member
+/// 1.
+/// </summary>
 public sealed class PeerSecretTests : IDisposable
 {
     private const string Secret = "a-secret-of-some-length";
@@ -38,7 +41,7 @@ public sealed class PeerSecretTests : IDisposable
         var two = Member(2, isPolled: isPolled);
         one.Start();
         two.Start(one);
-        var large = RandomNumberGenerator.GetBytes(1 << 20);   // far beyond the limit of a handshake
+        var large = RandomNumberGenerator.GetBytes(1 << 20);   // far above the size limit that applies during the handshake
         one.Send(two, large);
         two.Send(one, large);
         await one.Until(InputKind.PeerFrame, two, 1, Cancel);
@@ -331,8 +334,9 @@ public sealed class PeerSecretTests : IDisposable
     }
 
     /// <summary>
-    /// A relay without the secret can complete the TLS handshake, so the size limit must apply until the proof. The 25 KiB ClientHello and
-    /// a 16 KiB TLS record with the proof together exceed it.
+    /// A man in the middle can complete the TLS handshake without knowing the secret, so the limit on received bytes must apply until the
+    /// peer has proved that it knows the secret. Here, a 25 KiB ClientHello and a 16 KiB TLS record that carries the proof together exceed
+    /// the limit.
     /// </summary>
     [Theory]
     [InlineData(0, "Connected to member 2"), InlineData(16_000, "the connection was closed during the handshake")]
@@ -379,7 +383,7 @@ public sealed class PeerSecretTests : IDisposable
         _ => SelfSigned(curve: ECCurve.NamedCurves.nistP384),
     };
 
-    /// <summary>Returns a certificate that would pass on its own, followed by that of its issuer.</summary>
+    /// <summary>Returns a chain of two certificates: a leaf that a member would accept if it were sent alone, and its issuer.</summary>
     private static SslStreamCertificateContext WithIntermediate()
     {
         using var root = new Certificates();
@@ -402,7 +406,7 @@ public sealed class PeerSecretTests : IDisposable
     private static void AssertNoLink(TestPeer member) =>
         Assert.DoesNotContain(member.Log.All, static line => line.Contains("Connected to member", StringComparison.Ordinal));
 
-    /// <summary>Exchanges the hellos as member 2, and returns both.</summary>
+    /// <summary>Exchanges hello records in the role of member 2, and returns the two records concatenated.</summary>
     private async Task<byte[]> Greet(HandMadePeer caller)
     {
         var hello = HandshakeRecord.Hello(_asTwo, One, Nonce());
@@ -410,7 +414,7 @@ public sealed class PeerSecretTests : IDisposable
         return [.. hello, .. await caller.ReceiveRecord()];
     }
 
-    /// <summary>Sends the proof that precedes TLS, and returns the reply.</summary>
+    /// <summary>Sends the StartTls record, which proves knowledge of the secret before TLS begins, and returns the reply.</summary>
     private async Task<byte[]> RequestTls(HandMadePeer caller, byte[] hellos, string secret = Secret)
     {
         await caller.Send(HandshakeRecord.StartTls(_asTwo, One, HandMadePeer.Prove(secret, $"plain {Initiator}", hellos)));
@@ -431,7 +435,7 @@ public sealed class PeerSecretTests : IDisposable
         return await caller.ReceiveRecord();
     }
 
-    /// <summary>Responds as member 1, up to the start of TLS.</summary>
+    /// <summary>Answers a peer handshake in the role of member 1, up to the point where TLS starts.</summary>
     private async Task Respond(HandMadePeer responder, string secret = Secret)
     {
         var hello = HandshakeRecord.Hello(_asOne, Two, Nonce());
@@ -449,7 +453,7 @@ public sealed class PeerSecretTests : IDisposable
         return one;
     }
 
-    /// <summary>Starts a member 2 that expects member 1 at a port of the test.</summary>
+    /// <summary>Starts member 2 with the given listener as the address of member 1, so that the test receives its connections.</summary>
     private TestPeer Calling(TcpListener listener)
     {
         var two = Member(2);

@@ -6,7 +6,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Links between members over TLS.</summary>
+/// <summary>Tests peer connections that are authenticated with TLS certificates (<c>sslQuorum</c>).</summary>
 public sealed class PeerTlsTests : IDisposable
 {
     private readonly TempFolder _folder;

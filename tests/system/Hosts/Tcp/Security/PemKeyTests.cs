@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>PEM keys work with the TLS stack of the operating system.</summary>
+/// <summary>Tests that keys loaded from PEM files work with the operating system's TLS stack.</summary>
 public sealed class PemKeyTests
 {
     [Fact]

@@ -5,7 +5,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A setting that affects security or the quorum is never ignored: it takes effect, or the server does not start.</summary>
+/// <summary>
+/// Tests that a setting that affects security or the quorum is never ignored: either it takes effect, or the server does not start.
+/// </summary>
 public sealed class ProtectiveKeyTests : IDisposable
 {
     private const string Three = "server.1=127.0.0.1:11:12\nserver.2=127.0.0.1:21:22\nserver.3=127.0.0.1:31:32\n";

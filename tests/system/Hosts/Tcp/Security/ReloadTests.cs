@@ -8,7 +8,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Certificates and secrets that change while a server runs.</summary>
+/// <summary>
+/// Tests that a running server reloads changed certificates and secrets, and keeps the old ones if the new files are unusable.
+/// </summary>
 public sealed class ReloadTests : IDisposable
 {
     private const string Old = "the-secret-until-today", New = "the-secret-from-now-on", Other = "a-secret-of-others";
@@ -154,7 +156,9 @@ public sealed class ReloadTests : IDisposable
         using var one = new TestPeer(1, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("1", Old) });
         using var two = new TestPeer(2, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("2", Old) });
         var (member, other) = changed == 1 ? (one, two) : (two, one);
-        one.Start();   // gets no peers, or on a slow machine it would dial too and the two links would replace each other
+        // Give member 1 no peer addresses. Otherwise, on a slow machine, both members would dial, and one connection would replace the
+        // other.
+        one.Start();
         two.Start(one);
         await member.Until(Kernel.InputKind.PeerConnected, other, 1, Cancel);
         await other.Until(Kernel.InputKind.PeerConnected, member, 1, Cancel);
@@ -236,8 +240,10 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Theory]
-    [InlineData("2.5.29.15", 0x02, false), InlineData("2.5.29.15", 0x80, true)]   // keyUsage: cRLSign, digitalSignature
-    [InlineData("2.16.840.1.113730.1.1", 0x80, false), InlineData("2.16.840.1.113730.1.1", 0x40, true)]   // nsCertType: client, server
+    // keyUsage extension: 0x02 is cRLSign, 0x80 is digitalSignature
+    [InlineData("2.5.29.15", 0x02, false), InlineData("2.5.29.15", 0x80, true)]
+    // Netscape's nsCertType extension: 0x80 allows use as a TLS client, and 0x40 as a TLS server.
+    [InlineData("2.16.840.1.113730.1.1", 0x80, false), InlineData("2.16.840.1.113730.1.1", 0x40, true)]
     public void A_reloaded_server_certificate_must_still_allow_signing_as_a_server(string extension, byte bits, bool isUsed)
     {
         using var authority = new Certificates();
@@ -251,7 +257,8 @@ public sealed class ReloadTests : IDisposable
     }
 
     /// <summary>
-    /// Each string lists a certificate's subject alternative names, or gives the subject (CN=) of a certificate without any.
+    /// <paramref name="former"/> and <paramref name="next"/> describe the old and the new certificate. Each is a space-separated list of
+    /// subject alternative names, or "CN=..." for a certificate that has only a subject.
     /// </summary>
     [Theory]
     [InlineData("*.zk.example.com", "one.example.org", false), InlineData("*.zk.example.com", "*.example.org", false)]

@@ -12,7 +12,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Certificate revocation by CRL and by OCSP.</summary>
+/// <summary>Tests certificate revocation checks with CRLs and OCSP.</summary>
 [Slow]
 public sealed class RevocationTests : IAsyncDisposable
 {
@@ -213,7 +213,8 @@ public sealed class RevocationTests : IAsyncDisposable
         await using var server = Command(secure);
         server.Variables["DOTNET_GCHeapHardLimit"] = "6000000";   // 96 MiB, in hexadecimal
         await server.Start(Cancel);
-        while (!await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))))   // on a busy machine, reading the CRL may time out
+        // Retry, because on a busy machine the server may time out while loading the large CRL.
+        while (!await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))))
             Assert.DoesNotContain("did not return a valid response", server.Output, StringComparison.Ordinal);
         _port.Authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
         foreach (var refused in new[] { _port.Authority.Issue("CN=ocsp"), revoked, Listed("CN=a", "nested"), Listed("CN=b", "longer") })
@@ -274,7 +275,7 @@ public sealed class RevocationTests : IAsyncDisposable
         var file = _port.Folder.Write("member.pem", Certificates.Pem(first));
         var member = new PeerTls(new() { KeyStore = file, TrustStore = _port.Folder["trust.pem"], CheckRevocation = true }, true);
         using var files = new FileReloader([member.Certificates], _port.Log);
-        // On a busy machine, the first download takes longer than a reload waits.
+        // Download the CRL in advance. On a busy machine, the first CRL download can exceed the timeout of the reload's revocation check.
         Assert.Null(await FaultOf(first, _port.Authority.Authority));
         foreach (var (certificate, reason) in new[]
         {
@@ -304,11 +305,13 @@ public sealed class RevocationTests : IAsyncDisposable
             ("ssl.quorum.keyStore.location", _port.Folder.Write("member.pem", Certificates.Pem(Listed("CN=member")))),
             ("ssl.quorum.trustStore.location", _port.Folder["trust.pem"]));
         await trio.Start(cancel);
-        // On a busy machine, the first CRL download can exceed the handshake timeout. Wait until the status stops reporting that.
+        // On a busy machine, the first CRL download can exceed the handshake timeout, so the status briefly says that the certificate may
+        // be revoked. Wait until that clears.
         while ((await Status()).Contains("revoked", StringComparison.Ordinal))
             await Task.Delay(3000, cancel);
 
-        list = new byte[1];   // the members keep the previous CRL, which is valid for a week
+        // Serve a corrupt CRL. Running members still have the previous CRL, which is valid for a week, but a restarted member would not.
+        list = new byte[1];
 
         while (!Regex.IsMatch(await Status(), @"certificate-rejected: \D*3\b.*did not return a valid response"))
             await Task.Delay(3000, cancel);
@@ -379,8 +382,8 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     /// <summary>
-    /// The CA may close an idle connection just as it is reused. The lost request would get a valid client rejected, or a revoked client
-    /// admitted by an older CRL.
+    /// The CA's web server may close an idle HTTP connection just as it is reused, which fails the CRL download. The server would then
+    /// reject a valid client, or accept a revoked client based on an outdated CRL.
     /// </summary>
     [Fact]
     public async Task CRL_downloads_do_not_reuse_HTTP_connections()
@@ -392,7 +395,10 @@ public sealed class RevocationTests : IAsyncDisposable
             Assert.True(await _port.Serves(TlsPort.As(Listed($"CN={name}", name))), string.Join('\n', _port.Log.All));
     }
 
-    /// <summary>Uses a real quorate process, because only the command runs socket callbacks inline on the polling threads.</summary>
+    /// <summary>
+    /// Runs the server as a separate process, because only the <c>quorate</c> executable runs socket callbacks inline on the polling
+    /// threads, where a blocking CRL download would stall other clients.
+    /// </summary>
     [Fact]
     public async Task A_CRL_download_does_not_block_other_clients_and_untrusted_certificates_trigger_none()
     {
@@ -444,7 +450,9 @@ public sealed class RevocationTests : IAsyncDisposable
         return list.Build(authority.Authority, revoked.Length, DateTimeOffset.UtcNow.AddDays(7), HashAlgorithmName.SHA256);
     }
 
-    /// <summary>Uses BouncyCastle, because .NET's CRL builder always writes nextUpdate.</summary>
+    /// <summary>
+    /// Builds a CRL without a nextUpdate field. This needs BouncyCastle, because .NET's CRL builder always writes that field.
+    /// </summary>
     private byte[] WithoutNextUpdate()
     {
         var list = new Org.BouncyCastle.X509.X509V2CrlGenerator();
@@ -468,7 +476,7 @@ public sealed class RevocationTests : IAsyncDisposable
         }
         catch (Exception e) when (e is ObjectDisposedException or HttpListenerException)
         {
-            // The test has ended.
+            // The listener was closed because the test has ended.
         }
     }
 }

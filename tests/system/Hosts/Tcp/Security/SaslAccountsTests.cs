@@ -3,7 +3,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>JAAS files, and the identities of Kerberos clients.</summary>
+/// <summary>Tests how JAAS files are parsed, and how Kerberos principals are mapped to SASL identities.</summary>
 public sealed class SaslAccountsTests : IDisposable
 {
     private readonly TempFolder _folder = new();

@@ -6,7 +6,9 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>DIGEST-MD5 with a server over TCP: its replies, ACLs, failures, limits, and changes of the users.</summary>
+/// <summary>
+/// Tests SASL DIGEST-MD5 against a running server over TCP: replies, ACLs, failed logins, limits, and reloading the JAAS file.
+/// </summary>
 public sealed class SaslServerTests : IDisposable
 {
     private const int Sasl = 102, Create = 1, Exists = 3;
@@ -51,7 +53,10 @@ public sealed class SaslServerTests : IDisposable
             _log.All, static line => line.Contains("pw", StringComparison.Ordinal) || line.Contains("wrong", StringComparison.Ordinal));
     }
 
-    /// <summary>ZooKeeper evaluates a token before it reads the next request, so a client need not wait for the last reply.</summary>
+    /// <summary>
+    /// ZooKeeper processes a SASL token before it reads the next request, so a client may send requests without waiting for the reply to
+    /// its final token.
+    /// </summary>
     [Fact]
     public async Task A_request_pipelined_after_the_last_SASL_token_is_served_with_the_new_identity()
     {

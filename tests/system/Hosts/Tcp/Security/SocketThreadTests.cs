@@ -9,7 +9,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// The quorate command runs socket continuations inline on the polling thread, so blocking work must move off that thread.
+/// Tests that blocking work is moved off the socket polling thread. The <c>quorate</c> executable runs socket continuations inline on that
+/// thread, so blocking it would stall other connections.
 /// </summary>
 [Slow]
 public sealed class SocketThreadTests
@@ -40,7 +41,8 @@ public sealed class SocketThreadTests
             using var others = new Certificates("CN=others");
             Assert.False(await port.Serves(TlsPort.As(others.Issue("CN=stranger"))));
             var refusal = await port.Log.Has("CN=stranger was not issued by a trusted CA", Cancel);
-            await control.SendAsync("backup\n"u8.ToArray(), Cancel);   // sent late, so that the server's read completes asynchronously
+            // Send the request only now, so that the server's read is already pending and completes on the socket polling thread.
+            await control.SendAsync("backup\n"u8.ToArray(), Cancel);
             var backup = await port.Log.Has("Creating a backup at an operator's request", Cancel);
 
             Assert.Empty(elsewhere.Intersect([refusal, backup]));
@@ -62,7 +64,9 @@ public sealed class SocketThreadTests
         Assert.NotSame(receiver, await exchange.Found.Task.WaitAsync(Cancel));
     }
 
-    /// <summary>An unresponsive name server would block a thread pool thread for too long.</summary>
+    /// <summary>
+    /// The lookup must not run on the thread pool, because an unresponsive DNS server would block a pool thread for a long time.
+    /// </summary>
     [Fact]
     public Task The_DNS_lookup_for_a_client_runs_on_a_dedicated_thread() => OwnProcess.Run(static async () =>
     {
@@ -89,7 +93,10 @@ public sealed class SocketThreadTests
             static url => new X509AuthorityInformationAccessExtension([url], null), TryLater, "it rejected the request"));
     }
 
-    /// <summary>The status reads files after probing the other members' addresses, so it could still be on a socket thread.</summary>
+    /// <summary>
+    /// A status request probes the other members' addresses and then checks the watched files for changes. A probe can complete on the
+    /// socket polling thread, so the blocking file reads must switch to another thread.
+    /// </summary>
     [Fact]
     public async Task The_status_of_a_member_reads_files_on_a_thread_of_its_own()
     {
@@ -110,7 +117,7 @@ public sealed class SocketThreadTests
                 if (line.Contains("the files have changed", StringComparison.Ordinal))
                     areShared.Enqueue(Thread.CurrentThread is { IsThreadPoolThread: true } or { Name: ".NET Sockets" });
             };
-            for (var i = 0; i < 10; i++)   // repeated, because the periodic file check may see a change first
+            for (var i = 0; i < 10; i++)   // Repeat, because the periodic file check may pick up a change before the status request does.
             {
                 File.AppendAllText(secret, $"# change {i}\n");
                 await members.Server(1).Operators!.Status();
@@ -148,7 +155,8 @@ public sealed class SocketThreadTests
     }
 
     /// <summary>
-    /// Enables inline socket completions and verifies that they work. .NET reads the variable only for a process's first socket.
+    /// Makes socket continuations run inline on the polling thread, and verifies that they do. This must be called before the process uses
+    /// any socket, because .NET reads the environment variable only once.
     /// </summary>
     private static async Task ContinueSocketsInline()
     {

@@ -5,7 +5,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Connections that send only the first byte of a TLS handshake. If the server has one handshake slot, each blocks it for 2 s.
+/// A set of connections that send the first byte of a TLS handshake and then stall. On a server that allows only one handshake at a time,
+/// each of them delays the waiting clients by 2 s.
 /// </summary>
 internal sealed class StalledHandshakes : IDisposable
 {

@@ -5,7 +5,10 @@ namespace Quorate.Tests.Hosts.Tcp;
 
 public class SubjectNameTests
 {
-    /// <summary>Names in OpenSSL's encoding, and the result of X500Principal.getName() in Java 17.</summary>
+    /// <summary>
+    /// Each case pairs a subject name, DER-encoded by OpenSSL, with the string that Java 17's <c>X500Principal.getName()</c> returns for
+    /// it.
+    /// </summary>
     [Theory]
     [InlineData(
         "MIGEMQswCQYDVQQGEwJERTEPMA0GA1UECAwGQmF5ZXJuMR0wGwYDVQQKDBRNw7xsbGVyLCBTw7ZobmUgJiBDbzEMMAoGA1UECwwDeD15MSEwDQY"
@@ -21,7 +24,8 @@ public class SubjectNameTests
         Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromBase64String(encoded))));
 
     /// <summary>
-    /// The cases: a BMPString whose bytes spell "root", two Latin-1 names, and ASCII in a BMPString, which is formatted as in Java.
+    /// The first case is a UTF-16 name (BMPString) whose raw bytes spell "root", which must not become CN=root. The next two are Latin-1
+    /// names that differ only in an umlaut, and must stay distinct. The last is ASCII text in a BMPString, which is formatted as in Java.
     /// </summary>
     [Theory]
     [InlineData("1e04726f6f74", "CN=#1e04726f6f74"), InlineData("14044dfc6c6c", "CN=#14044dfc6c6c")]

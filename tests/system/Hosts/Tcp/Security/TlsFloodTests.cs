@@ -8,7 +8,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Incomplete TLS handshakes do not block the secure port for other clients.</summary>
+/// <summary>Tests that incomplete TLS handshakes do not block the secure port for other clients.</summary>
 [Slow]
 public sealed class TlsFloodTests : IDisposable
 {
@@ -55,7 +55,7 @@ public sealed class TlsFloodTests : IDisposable
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, server.SecurePort, Cancel);
         await using var tls = new SslStream(client.GetStream());
-        await tls.AuthenticateAsClientAsync(Options(), Cancel);   // at the first attempt
+        await tls.AuthenticateAsClientAsync(Options(), Cancel);   // must succeed without a retry
         Assert.True(tls.IsAuthenticated);
         if (!saysHello)
             return;
@@ -117,7 +117,10 @@ public sealed class TlsFloodTests : IDisposable
         }
     }
 
-    /// <summary>The client never has two connections open simultaneously, but each handshake costs the server a signature.</summary>
+    /// <summary>
+    /// Counting only open connections would not stop this client, which has just one at a time. It must still be throttled, because the
+    /// server computes an expensive signature for each handshake.
+    /// </summary>
     [Fact]
     public async Task An_address_that_abandons_one_handshake_after_another_is_refused()
     {
@@ -143,7 +146,9 @@ public sealed class TlsFloodTests : IDisposable
                 await client.ConnectAsync(IPAddress.Loopback, server.SecurePort, Cancel);
                 var stream = client.GetStream();
                 await stream.WriteAsync(hello, Cancel);
-                await client.Client.ReceiveAsync(new byte[1], SocketFlags.Peek, Cancel);   // wait until the server has signed
+                // Wait for the server's reply to the ClientHello, so that the server has done the expensive signing before the client gives
+                // up.
+                await client.Client.ReceiveAsync(new byte[1], SocketFlags.Peek, Cancel);
                 client.Client.Shutdown(SocketShutdown.Send);
                 await stream.CopyToAsync(answer, Cancel);
             }
@@ -167,7 +172,7 @@ public sealed class TlsFloodTests : IDisposable
             await port.Log.Has("the TLS handshake failed: it exceeds 40 KiB", Cancel);
     }
 
-    /// <summary>Returns the first TLS message of a client.</summary>
+    /// <summary>Captures and returns the ClientHello that a real TLS client sends.</summary>
     private async Task<byte[]> Hello()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

@@ -7,7 +7,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A server in this process that has the TLS settings of a zoo.cfg, and clients for it.</summary>
+/// <summary>A test harness that runs an in-process server with TLS settings read from a zoo.cfg, and connects TLS clients to it.</summary>
 internal sealed class TlsPort : IAsyncDisposable
 {
     private RunningServer? _server;
@@ -41,7 +41,7 @@ internal sealed class TlsPort : IAsyncDisposable
             Folder["data"], Cancel, it => it with { SecureClients = new("127.0.0.1", 0, "secureClientPort"), Tls = read.Tls }, Log);
     }
 
-    /// <summary>Returns the options of a client that accepts every server.</summary>
+    /// <summary>Returns TLS options for a client that presents the given certificate and trusts any server certificate.</summary>
     public static SslClientAuthenticationOptions As(X509Certificate2 own, params X509Certificate2[] intermediates) => new()
     {
         TargetHost = "localhost",
@@ -51,7 +51,9 @@ internal sealed class TlsPort : IAsyncDisposable
 
     public Task<bool> Serves(SslClientAuthenticationOptions client) => Serves(Server.SecurePort, client);
 
-    /// <summary>Returns whether a port answers a client, which uses TLS if it has options.</summary>
+    /// <summary>
+    /// Returns whether the server on the given port answers <c>srvr</c>. The connection uses TLS unless <paramref name="client"/> is null.
+    /// </summary>
     public static async Task<bool> Serves(int port, SslClientAuthenticationOptions? client)
     {
         using var tcp = new TcpClient();

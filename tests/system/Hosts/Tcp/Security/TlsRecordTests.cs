@@ -7,13 +7,16 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>How the output to a client is divided into TLS records.</summary>
+/// <summary>Tests how the server splits its output to a client into TLS records.</summary>
 public sealed class TlsRecordTests
 {
     private const int RecordBytes = 16 << 10;
     private const int OutputBufferBytes = 64 << 10;
 
-    /// <summary>Mostly small frames. Others end near the end of a record or an output buffer, or span several.</summary>
+    /// <summary>
+    /// Generates frame lengths. Most are small; the rest are close to the size of a TLS record or an output buffer, or up to three output
+    /// buffers long.
+    /// </summary>
     private static readonly Gen<int> FrameLength = Gen.Frequency(
         (6, Gen.Int[5, 100]),
         (1, Gen.Int[RecordBytes - 8, RecordBytes + 8]),
@@ -37,7 +40,9 @@ public sealed class TlsRecordTests
             }
         });
 
-    /// <summary>The client reads only after each burst of appends, so a large burst causes backpressure.</summary>
+    /// <summary>
+    /// The server queues a whole burst of frames before the client starts reading, so large bursts also test a full socket buffer.
+    /// </summary>
     [Fact]
     public async Task A_client_that_reads_one_frame_whenever_its_socket_is_readable_receives_all_frames()
     {
@@ -68,7 +73,7 @@ public sealed class TlsRecordTests
     public async Task All_frames_of_a_send_except_the_last_share_a_record(int frames, int[] expected) =>
         Assert.Equal(expected, await RecordLengthsOf(Frames(Enumerable.Repeat(100, frames))));
 
-    /// <summary>kazoo treats the first TLS record as the whole reply.</summary>
+    /// <summary>The reply must fit in one TLS record, because the kazoo client treats the first record as the whole reply.</summary>
     [Theory]
     [InlineData("rw")]
     [InlineData("imok")]
@@ -90,7 +95,7 @@ public sealed class TlsRecordTests
 
     private static byte[] Frames(IEnumerable<int> lengths) => [.. lengths.SelectMany(Frame)];
 
-    /// <summary>Returns a frame of this length, including its prefix.</summary>
+    /// <summary>Returns a frame whose total size, including the 4-byte length prefix, is <paramref name="length"/>.</summary>
     private static byte[] Frame(int length)
     {
         var frame = new byte[length];
@@ -99,7 +104,10 @@ public sealed class TlsRecordTests
         return frame;
     }
 
-    /// <summary>The server's output on a socket with a small buffer, and a client that buffers one record, as OpenSSL does.</summary>
+    /// <summary>
+    /// A TLS connection for these tests. The server side is a <c>SocketOutput</c> with a small send buffer. The client side decrypts and
+    /// buffers one TLS record at a time, as OpenSSL does.
+    /// </summary>
     private sealed class Connection(Transport server, SslStream client, OutputBudget budget) : IDisposable
     {
         private readonly SocketOutput _output = new(server, budget) { Drained = static () => { }, Ended = static () => { } };
@@ -109,12 +117,15 @@ public sealed class TlsRecordTests
         /// <summary>The plaintext length of each record that the client has taken from its socket.</summary>
         public List<int> RecordLengths { get; } = [];
 
-        /// <summary>Whether the client's socket is readable, or will be without further appends.</summary>
+        /// <summary>
+        /// Whether the server has queued data that the client has not yet read from its socket. If not, a client that waits for the socket
+        /// to become readable would hang.
+        /// </summary>
         public bool HasUnreadRecords => RecordLengths.Sum() < _appendedBytes;
 
         public static async Task<Connection> Open(bool sharesChunks)
         {
-            // TCP with so small a buffer would wait for delayed acknowledgments.
+            // Use a Unix socket. With the small send buffer set below, TCP's delayed ACKs would slow the test down.
             var address = new UnixDomainSocketEndPoint($"\0quorate-test-{Path.GetRandomFileName()}");
             using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             listener.Bind(address);
@@ -178,7 +189,7 @@ public sealed class TlsRecordTests
     /// <summary>A stream whose reads stop at the end of each TLS record, so that SslStream decrypts one record per read.</summary>
     private sealed class RecordStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
     {
-        private const int HeaderBytes = 5;   // the last two are the length of the body
+        private const int HeaderBytes = 5;   // a TLS record header; its last two bytes hold the body length
 
         private int _headerBytesSeen;
         private ushort _lastTwoBytes;

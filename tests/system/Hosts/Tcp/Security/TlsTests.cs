@@ -132,7 +132,8 @@ public sealed class TlsTests : IDisposable
             await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
             {
                 TargetHost = "localhost",
-                // With TLS 1.2, a rejected certificate fails the handshake itself.
+                // Use TLS 1.2, where the client's handshake fails if the server rejects its certificate. With TLS 1.3, the client finds out
+                // only afterward.
                 EnabledSslProtocols = SslProtocols.Tls12,
                 ClientCertificateContext = certificate is null ? null : Certificates.ContextOf(certificate),
                 CertificateChainPolicy = new X509ChainPolicy

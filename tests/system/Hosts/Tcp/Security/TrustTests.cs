@@ -7,7 +7,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Which clients a port with TLS accepts: by the trust store, the cipher suites, and the names in their certificates.</summary>
+/// <summary>Tests how the trust store, the cipher suites and host name verification determine which clients a TLS port accepts.</summary>
 public sealed class TrustTests : IAsyncDisposable
 {
     private readonly TlsPort _port;
@@ -123,7 +123,7 @@ public sealed class TrustTests : IAsyncDisposable
         }
     }
 
-    /// <summary>The suite needs a pre-shared key, so no handshake can use it, although .NET accepts it in a policy.</summary>
+    /// <summary>.NET allows this cipher suite to be configured, but it requires a pre-shared key, so every handshake would fail.</summary>
     [Fact]
     public async Task A_server_does_not_start_if_its_only_cipher_suite_is_unusable()
     {

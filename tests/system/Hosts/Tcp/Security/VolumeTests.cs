@@ -7,7 +7,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Data directories that are shared through a group, as in Kubernetes, or owned by a different user than the writing process.
+/// Tests file ownership and permissions in data directories that are shared through a Unix group, as Kubernetes volumes are, or that belong
+/// to a user other than the one running the command.
 /// </summary>
 [Slow]
 public sealed class VolumeTests : IDisposable
@@ -55,7 +56,10 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("volume", await Shell("find volume -maxdepth 0 -user 0 -group 2000 -perm -070"));
     }
 
-    /// <summary>An init container writes myid. A non-root server would fail to change its mode, and would warn at every start.</summary>
+    /// <summary>
+    /// In Kubernetes, an init container may write myid as a different user. A non-root server cannot chmod that file, so trying to would
+    /// cause a warning at every startup.
+    /// </summary>
     [Fact]
     public async Task The_myid_of_another_user_in_a_volume_is_left_as_it_is()
     {
@@ -379,14 +383,15 @@ public sealed class VolumeTests : IDisposable
     [Fact]
     public async Task Root_rejects_a_data_directory_with_a_POSIX_ACL_but_no_default_ACL()
     {
-        Tools.NeedKazoo();   // for its Python, because setfacl is seldom installed
+        // The test needs only Python, not kazoo. It sets the POSIX ACL from Python, because setfacl is rarely installed.
+        Tools.NeedKazoo();
         await Shell("mkdir -m 700 data");
         await Grant("access");
         Assert.Contains("setfacl -dm", Assert.Throws<StartRefusedException>(() => FolderAccess.Check(_folder["data"], "dataDir")).Message);
         await Grant("default");
         FolderAccess.Check(_folder["data"], "dataDir");
 
-        // The entries are those of the owner, the user 1234, the group, the mask and all others.
+        // The hex string is this POSIX ACL in binary form: user::rwx, user:1234:rwx, group::---, mask::rwx, other::---.
         Task Grant(string kind) => Shell($"{Tools.PythonWithKazoo} -c \"import os; os.setxattr('data', 'system.posix_acl_{kind}', "
             + "bytes.fromhex('02000000 01000700ffffffff 02000700d2040000 04000000ffffffff 10000700ffffffff 20000000ffffffff'))\"");
     }
@@ -463,7 +468,8 @@ public sealed class VolumeTests : IDisposable
     }
 
     /// <summary>
-    /// A TOCTOU race: the attacker keeps swapping a directory and a symlink, so some swaps fall between a check and the use.
+    /// Tests a time-of-check to time-of-use race. The attacker keeps swapping a directory with a symlink, so that some swaps happen after a
+    /// path was checked but before it is used.
     /// </summary>
     [Fact]
     public async Task A_symlink_swapped_in_during_a_file_operation_cannot_redirect_it()
@@ -508,7 +514,10 @@ public sealed class VolumeTests : IDisposable
     [DllImport("libc", EntryPoint = "renameat2")]
     private static extern int Rename(int fromFolder, byte[] from, int toFolder, byte[] to, uint flags);
 
-    /// <summary>Starts a server without root's capabilities, and runs a shell command as soon as a condition holds.</summary>
+    /// <summary>
+    /// Starts a server without root's capabilities, waits until the shell expression <paramref name="condition"/> succeeds, and then runs
+    /// <paramref name="command"/> and returns its output.
+    /// </summary>
     private Task<string> WhileServing(string options, string condition, string command) => Shell($"""
         setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve {options} \
             --clientPort {ServerProcess.FreePort()} > log 2>&1 &

@@ -40,7 +40,8 @@ public sealed class WaysInTests : IDisposable
         await StoreZnodes();
         await using var server = await Start(kind, whitelist);
         using var bystander = await Connect(server, kind);
-        Directory.CreateDirectory(_folder["data/set-aside"]);   // causes a problem whose text reveals the data directory's path
+        // A set-aside directory makes the status report a problem that includes the data directory's path, which must not leak.
+        Directory.CreateDirectory(_folder["data/set-aside"]);
         _folder.Write("data/set-aside/superblock", "");
         var answers = new Dictionary<string, string>
         {
@@ -111,7 +112,10 @@ public sealed class WaysInTests : IDisposable
     public void HTTP_serves_no_data_on_a_network_address_where_the_client_port_is_closed(string clients, string http, bool shows) =>
         Assert.Equal(shows, new HttpCaller(new(), IPAddress.Parse(clients), IPAddress.Parse(http)).Refusal() is null);
 
-    /// <summary>The znodes are ephemeral, since dump lists only those. Their session outlives the restart.</summary>
+    /// <summary>
+    /// Creates public and ACL-protected znodes, using a temporary server. The leaf znodes are ephemeral, because the <c>dump</c> command
+    /// lists only ephemerals. They survive the restart, because their session is not closed.
+    /// </summary>
     private async Task StoreZnodes()
     {
         const string Instance = """{"endpoint":"http://hidden-data"}""";
@@ -171,7 +175,7 @@ public sealed class WaysInTests : IDisposable
         return answers;
     }
 
-    /// <summary>Sends the first bytes of a connection, without a certificate, and returns all that the server answers.</summary>
+    /// <summary>Connects without a client certificate, sends the given bytes, and returns the server's entire response.</summary>
     private static async Task<string> Send(RunningServer server, string kind, byte[] bytes)
     {
         using var client = new TcpClient();

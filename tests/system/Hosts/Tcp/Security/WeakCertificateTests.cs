@@ -6,8 +6,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Certificate chains that an attacker could forge or misuse. A .NET client may refuse to send them, so most tests call the verification
-/// directly.
+/// Tests that the server rejects certificate chains that an attacker could forge or misuse. A .NET client may refuse to send such chains,
+/// so most tests call the verification code directly.
 /// </summary>
 public sealed class WeakCertificateTests
 {

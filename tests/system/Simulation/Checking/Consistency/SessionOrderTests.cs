@@ -27,7 +27,8 @@ public class SessionOrderTests
         var lost = a.Ask(Set("/x", "1"));
         a.Apply(lost);
         a.Reconnect(2, lost);
-        a.Apply(lost);                       // with a new sequence number, which no member may assign
+        // Simulate a server bug: the same write is logged again, with a sequence number of the new connection.
+        a.Apply(lost);
         var next = a.Ask(Set("/x", "2"));
         a.Return(next, a.Apply(next).Expected!);
         Assert.NotNull(_builder.Finding<SessionOrder>());
@@ -98,7 +99,7 @@ public class SessionOrderTests
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
-        var lost = a.Ask(Delete("/y"));                    // never arrives
+        var lost = a.Ask(Delete("/y"));                    // never reaches the server
         a.Reconnect(2, lost);
         var lostToo = a.Ask(Delete("/y"));
         a.Apply(lostToo);

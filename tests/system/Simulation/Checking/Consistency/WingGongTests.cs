@@ -144,7 +144,10 @@ public class WingGongTests
         Assert.True(found >= 45, $"found {found} of 50");
     }
 
-    /// <summary>Creates random operations that overlap. Each is applied between its call and its return, and some have no reply.</summary>
+    /// <summary>
+    /// Generates a history of random concurrent operations and checks it. Each operation takes effect between its call and its return, and
+    /// some replies are lost. If <paramref name="lie"/> is set, one reply gets a wrong version.
+    /// </summary>
     private static (WingGong Judge, string? Finding) Random(ulong seed, int count, bool lie)
     {
         var random = new SeededRandom(seed);

@@ -3,7 +3,9 @@ using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The checker of the identities in log entries, with artificial histories.</summary>
+/// <summary>
+/// Tests the checker that compares a log entry's auth identities with those that the client authenticated, using hand-built histories.
+/// </summary>
 public class WriteIdentitiesTests
 {
     [Theory]

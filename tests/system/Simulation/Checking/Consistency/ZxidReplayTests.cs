@@ -17,7 +17,7 @@ public class ZxidReplayTests
         a.Write(Create("/x"));
         a.Write(Set("/x", "2", version: 9));
         a.Write(Set("/x", "2"));
-        b.Read(Get("/x"), created.Zxid);   // the follower is behind, and its reply shows that
+        b.Read(Get("/x"), created.Zxid);   // a lagging follower returns old data, with the matching old zxid
         b.Read(Sync());
         b.Read(Get("/x"));
         a.Write(Delete("/x"));
@@ -55,8 +55,8 @@ public class ZxidReplayTests
     }
 
     /// <summary>
-    /// While a reconfig runs, another from the previous connection is rejected. The successful reconfig's reply carries the zxid of that
-    /// rejection.
+    /// While a reconfig is in progress, an earlier attempt from the client's previous connection is logged and rejected. The header of the
+    /// successful reply then carries the rejected entry's zxid, so the checker must use the Stat's mzxid to find the right entry.
     /// </summary>
     [Theory]
     [InlineData(false)]

@@ -5,12 +5,18 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>When the liveness checker demands progress from a correct kernel. Planted bugs test that it detects violations.</summary>
+/// <summary>
+/// Tests the conditions under which the liveness checker requires progress. Whether it catches real liveness bugs is tested separately,
+/// with planted bugs.
+/// </summary>
 public class LivenessTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    /// <summary>The checker is not registered here, so it receives no commit notifications and sees no entry as committed.</summary>
+    /// <summary>
+    /// The empty checker list keeps commit notifications from reaching the liveness checker, so the healthy leader appears to commit
+    /// nothing.
+    /// </summary>
     [Fact]
     public void A_leader_with_followers_that_commits_nothing_is_found() => Assert.Equal("LeaderProgress", Finding([], static _ => { }));
 
@@ -77,7 +83,10 @@ public class LivenessTests
         return world;
     }
 
-    /// <summary>Runs an idle cluster for 30 s, calls an action every second, and returns the violated property, if any.</summary>
+    /// <summary>
+    /// Runs an idle cluster for 30 s, calls <paramref name="eachSecond"/> once per second, and returns the name of the violated property,
+    /// or null.
+    /// </summary>
     private static string? Finding(IReadOnlyList<Checker>? checkers, Action<World> eachSecond)
     {
         var world = Run("members 3", 3 * Second, checkers);

@@ -6,7 +6,8 @@ using static Quorate.Tests.Simulation.Checking.Requests;
 namespace Quorate.Tests.Simulation.Checking;
 
 /// <summary>
-/// The checker of guarded writes, with artificial histories: /done is guarded by a queue with one holder, /dones by a queue with several.
+/// Tests the checker for guarded writes, which must succeed only while the writer's lock znode exists. In these hand-built histories, /done
+/// is protected by an exclusive lock and /dones by a shared lock.
 /// </summary>
 public class GuardedWritesTests
 {
@@ -121,7 +122,7 @@ public class GuardedWritesTests
         Assert.Equal((0, 0), (Checker.Done, Checker.Refused));
     }
 
-    /// <summary>Creates the znode of a lock, which counts as acquired.</summary>
+    /// <summary>Creates the given lock znode and treats the lock as acquired. The zxid of the create is the fencing token.</summary>
     private static GuardedWrite AcquireLock(HistoryClient player, string znode, int flags = 0) =>
         new(player.Write(Create(znode, flags: flags)).Zxid, znode);
 

@@ -4,7 +4,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The checkers of leadership and locks, with artificial histories: correct ones, and the same with one error each.</summary>
+/// <summary>Tests that the lock and leader election checkers accept correct hand-built histories and report faulty ones.</summary>
 public class LockCheckerTests
 {
     private TrueTime _now = TrueTime.Start;

@@ -3,7 +3,7 @@ using static Quorate.Tests.Simulation.Checking.Requests;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The checker of registrations, with artificial histories: correct ones, and the same with one error each.</summary>
+/// <summary>Tests that the service registration checker accepts correct hand-built histories and reports faulty ones.</summary>
 public class RegistrationConsistencyTests
 {
     private const string Path = "/services-a";

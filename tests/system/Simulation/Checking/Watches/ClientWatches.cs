@@ -3,7 +3,7 @@ using Quorate.Simulation.Histories;
 
 namespace Quorate.Tests.Simulation.Checking;
 
-/// <summary>The watches of a client, by the rules of ZooKeeper's client: sets of paths that are kept across reconnects.</summary>
+/// <summary>Tracks each client's watches as ZooKeeper's client library does, so that they can be restored after a reconnect.</summary>
 internal sealed class ClientWatches : HistoryChecker
 {
     private sealed class WatchSet
@@ -20,7 +20,7 @@ internal sealed class ClientWatches : HistoryChecker
 
     public Zxid Seen(int client) => Of(client).Seen;
 
-    /// <summary>Returns the setWatches request after a reconnect, or null if there are no watches.</summary>
+    /// <summary>Returns the setWatches request that the given client must send after reconnecting, or null if it has no watches.</summary>
     public Request? Replay(int client)
     {
         var belief = Of(client);
@@ -55,7 +55,8 @@ internal sealed class ClientWatches : HistoryChecker
             case Request.AddWatch add when isOk:
                 (add.Recursive ? belief.Recursive : belief.Persistent).Add(add.Path);
                 break;
-            // NoWatcher is also the answer for a watch that has fired without an event, on a znode that the client may not read.
+            // Forget the watch on NoWatcher too. If the client may not read the znode, the server consumes a triggered watch without
+            // sending an event, so only the client still has it.
             case Request.Watches { Op: OpCode.RemoveWatches } remove when isOk || answer.Error == ErrorCode.NoWatcher:
                 Remove(belief, remove);
                 break;

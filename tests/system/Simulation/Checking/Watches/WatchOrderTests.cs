@@ -21,7 +21,7 @@ public class WatchOrderTests
         _b.Write(Create("/x"));
         _a.ReceiveEvent(WatchEvent.NodeCreated, "/x");
         _a.ReceiveEvent(WatchEvent.NodeChildrenChanged, "/");
-        _b.Write(Set("/x", "1"));          // no watch is left
+        _b.Write(Set("/x", "1"));          // no event is due, because both one-shot watches have fired
         _a.Read(Get("/x", watch: true));
         _b.Write(Delete("/x"));
         _a.ReceiveEvent(WatchEvent.NodeDeleted, "/x");
@@ -231,8 +231,8 @@ public class WatchOrderTests
     }
 
     /// <summary>
-    /// The client has an exists watch whose event it was not permitted to see, and a data watch on the same path. The setWatches of its
-    /// next connection restores the second watch and delivers the missed event of the first.
+    /// Gives client A both an exists watch and a data watch on /x. The client still has the exists watch because an ACL suppressed its
+    /// NodeCreated event. The client then reconnects, and setWatches restores the data watch and delivers the missed NodeCreated event.
     /// </summary>
     private void ArmBothOnOnePath(out Zxid seen)
     {
